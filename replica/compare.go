@@ -12,6 +12,10 @@ import (
 
 // This file drives package divergence, which compares this server's results with those of the others.
 
+// doubtTimeouts is for how many election timeouts a server in doubt waits for voters that are silent or stuck. That
+// leaves time for a restart and an election.
+const doubtTimeouts = 10
+
 const resultsDisputed = "the results of this server's state machine differ from another's, and it waits for a " +
 	"majority to decide: do all voters run?"
 
@@ -27,8 +31,8 @@ func diverged(c divergence.Checksum) error {
 // newDivergence returns the core for a server that starts from this folder.
 func (f *folder) newDivergence() *divergence.Core {
 	return divergence.New(divergence.Config{Self: f.self.ID, ElectionTimeout: f.cfg.Raft.ElectionTimeout,
-		HeartbeatInterval: f.cfg.Raft.HeartbeatInterval, AllowDivergence: f.cfg.AllowDivergence},
-		f.self.Verdicts, f.log.State().LastIndex)
+		HeartbeatInterval: f.cfg.Raft.HeartbeatInterval, Patience: doubtTimeouts * f.cfg.Raft.ElectionTimeout,
+		AllowDivergence: f.cfg.AllowDivergence}, f.self.Verdicts, f.log.State().LastIndex)
 }
 
 // forComparison returns what package divergence has to know of a run.

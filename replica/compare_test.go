@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/replica/internal/divergence"
 	"concord/transport"
 )
 
@@ -80,7 +79,7 @@ func TestWhoStopsAtADifference(t *testing.T) {
 				c.start("n", "a")
 				c.requireCount(0, "n")
 				c.differ(tt.wrong)
-				pass((divergence.DoubtTimeouts + 3) * time.Second)
+				pass((doubtTimeouts + 3) * time.Second)
 				for name := range c.servers {
 					if strings.Contains(tt.stop, name) {
 						c.requireDiverged(name)
@@ -184,7 +183,7 @@ func TestDoubtWhileTheThirdServerIsDown(t *testing.T) {
 			c.requireDiverged("a")
 		},
 		"it stays down": func(c *cluster) {
-			pass(divergence.DoubtTimeouts * time.Second)
+			pass(doubtTimeouts * time.Second)
 			c.requireDiverged("b")
 			c.requireStopsAgain("a", "b")
 			require.ErrorContains(c.t, c.servers["a"].Wait(), "AllowDivergence")
@@ -221,9 +220,9 @@ func TestDoubtWaitsForAVoterThatCatchesUp(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.hook("c").delay.Store(int64(time.Second))
 		c.startVoters("abc")
-		c.add("a", 2*divergence.DoubtTimeouts)
+		c.add("a", 2*doubtTimeouts)
 		c.differ(map[string]string{"a": "!"})
-		c.requireCount(2*divergence.DoubtTimeouts+2, "b", "c")
+		c.requireCount(2*doubtTimeouts+2, "b", "c")
 		pass(time.Second)
 		c.requireDiverged("a")
 	})

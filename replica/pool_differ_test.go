@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/tier"
-	"concord/replica/internal/divergence"
 )
 
 // flaw makes the results of a host's machine wrong: once, or from an index on in every replay.
@@ -152,7 +151,7 @@ func (p *pool) runFaultyVersion() {
 		h.flaw = flaw{from: 1, to: 5, lasting: true}
 		h.stop()
 	}
-	p.pass(3 * divergence.DoubtTimeouts)
+	p.pass(3 * doubtTimeouts)
 	for _, h := range p.hosts {
 		p.check(len(h.server.self.Verdicts) == 0, "replays overrule nothing: %s", h.address)
 		p.check(!h.flaw.shown || h.flaw.stops > 0, "a wrong replay stops: %s", h.address)

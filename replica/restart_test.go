@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"concord/replica/internal/divergence"
 )
 
 // requireStopsAgain restarts servers as a supervisor does. None may serve a read meanwhile.
@@ -176,7 +174,7 @@ func TestEntriesThatReplaceAnOldTailAreNoReplay(t *testing.T) {
 		c.start("a", abc...)
 		pass(2 * time.Second)
 		c.differ(map[string]string{"b": "!"})
-		pass(2 * divergence.DoubtTimeouts * time.Second)
+		pass(2 * doubtTimeouts * time.Second)
 		c.requireCount(2, "a", "c")
 		c.requireDiverged("b")
 	})

@@ -19,6 +19,8 @@ import (
 type Config struct {
 	Self                               raft.ID
 	ElectionTimeout, HeartbeatInterval time.Duration
+	// Patience is for how long a server in doubt waits for voters that are silent or stuck.
+	Patience time.Duration
 	// AllowDivergence makes the server go on despite a difference. It still votes, but never polls or stops.
 	AllowDivergence bool
 }

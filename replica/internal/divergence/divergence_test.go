@@ -60,7 +60,7 @@ func TestWhoStops(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := s.start()
-			for ; w.now < 3*DoubtTimeouts*timeout; w.now += heartbeat {
+			for ; w.now < 3*patience; w.now += heartbeat {
 				w.round()
 			}
 			require.Equal(t, s.deposed, w.deposed)
@@ -69,7 +69,7 @@ func TestWhoStops(t *testing.T) {
 				require.Equal(t, has(s.outvoted+s.undecided, id), stopped, "whether %s stops", id)
 				require.Equal(t, has(s.outvoted, id), stop.Outvoted, "whether %s is outvoted", id)
 				if stopped {
-					require.Equal(t, s.waits, w.stoppedAt[id] >= DoubtTimeouts*timeout, "whether %s waits", id)
+					require.Equal(t, s.waits, w.stoppedAt[id] >= patience, "whether %s waits", id)
 				} else {
 					require.True(t, w.released[id], "%s shows its results", id)
 					require.False(t, r.out.Disputed, id)

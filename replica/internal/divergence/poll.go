@@ -8,10 +8,6 @@ import (
 	"concord/raft/quorum"
 )
 
-// DoubtTimeouts is for how many election timeouts a server in doubt waits for voters that are silent or stuck. That
-// leaves time for a restart and an election.
-const DoubtTimeouts = 10
-
 // doubt is the state of a server whose results differ from a checksum. The server polls the voters for their sums.
 // Meanwhile it takes part in Raft, because a voter may need its log to catch up, but its machine rests and nobody sees
 // its state.
@@ -53,13 +49,9 @@ func (c *Core) InDoubt() bool { return c.doubt != nil }
 
 func (c *Core) beginDoubt(now time.Duration, d difference) {
 	own := Vote{From: d.against.From, To: d.against.To, Known: c.witnessed(d.against.From), Sum: d.own}
-	c.doubt = &doubt{against: d.against, begun: now, deadline: c.doubtDeadline(now),
+	c.doubt = &doubt{against: d.against, begun: now, deadline: now + c.cfg.Patience,
 		votes: map[raft.ID]Vote{c.cfg.Self: own}}
 	c.emit(Doubt{d.against})
-}
-
-func (c *Core) doubtDeadline(now time.Duration) time.Duration {
-	return now + DoubtTimeouts*c.cfg.ElectionTimeout
 }
 
 // witnessed tells whether this server has computed all results after an index when their entries were new. Replays do not
@@ -77,7 +69,7 @@ func (c *Core) Receive(now time.Duration, m Message, steps uint64) []Effect {
 	}
 	if d := c.doubt; d != nil && d.against.From == m.Vote.From && d.against.To == m.Vote.To {
 		if m.Vote.Progress > d.votes[m.From].Progress {
-			d.deadline = c.doubtDeadline(now)
+			d.deadline = now + c.cfg.Patience
 		}
 		d.votes[m.From] = *m.Vote
 	}

@@ -9,10 +9,8 @@ import (
 	"concord/raft"
 )
 
-const (
-	patience = DoubtTimeouts * timeout
-	polling  = "Poll a, Poll c; disputed" // what b does in doubt
-)
+// polling is what b does in doubt.
+const polling = "Poll a, Poll c; disputed"
 
 // differs puts a server in doubt: it has x, and the leader had y.
 var differs = step{applyFirst(x, y), "Doubt y/0"}

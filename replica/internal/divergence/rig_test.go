@@ -12,7 +12,7 @@ import (
 	"concord/raft"
 )
 
-const timeout, heartbeat = time.Second, time.Second / 10
+const timeout, heartbeat, patience = time.Second, time.Second / 10, 10 * time.Second
 
 // In these tests, entry 1 has a command whose result may differ between servers, and entry 2 has the leader's stamp of it.
 const x, y, z = "x", "y", "z"
@@ -64,7 +64,7 @@ type rig struct {
 
 func newRig(self raft.ID, members string) *rig {
 	config := configOf(members)
-	r := &rig{Core: &Core{cfg: Config{Self: self, ElectionTimeout: timeout, HeartbeatInterval: heartbeat}},
+	r := &rig{Core: &Core{cfg: Config{Self: self, ElectionTimeout: timeout, HeartbeatInterval: heartbeat, Patience: patience}},
 		view: View{Term: 1, Leader: "a", Leads: self == "a", Members: config.Servers, Newest: config}}
 	r.restart(0, Recollection{}, 0)
 	return r
