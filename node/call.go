@@ -29,7 +29,7 @@ func (n *Node) askAt(server transport.Addr, p wire.Procedure, timeout time.Durat
 	n.calls.Ask(server, &wire.Request{Procedure: p}, timeout, done)
 }
 
-// start admits a new call, whatever its origin.
+// start takes in a new call, whatever its origin.
 func (n *Node) start(c *call) {
 	c.Req = n.epochs.withCluster(c.Req)
 	if c.Req.Task != 0 {

@@ -115,15 +115,15 @@ func TestProposalsOfOthersAreValidated(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, wire.Refused, resp.Code, name)
 		require.Contains(t, resp.Err, c.want, name)
-		require.Empty(t, n.server.proposals.pending, name)
+		require.Empty(t, n.server.proposals.places.byIndex, name)
 	}
 	commandFrom(n, true, wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "x", Value: make([]byte, catalog.MaxValueSize)}))
 	w.settle(n)
-	require.Len(t, n.server.proposals.pending, 1)
+	require.Len(t, n.server.proposals.places.byIndex, 1)
 	kept := &catalog.NodeService{Service: "web", Meta: map[string]string{"prometheus.io/port": "80"}}
 	commandFrom(n, true, wire.AppendCommand(nil, &catalog.Register{Node: "a", Address: "10.0.0.1", Service: kept}))
 	w.settle(n)
-	require.Len(t, n.server.proposals.pending, 2, "agents keep services from before a rule of the front door")
+	require.Len(t, n.server.proposals.places.byIndex, 2, "agents keep services from before a rule of the front door")
 }
 
 // An answer counts only from the node that was asked. Over a connection that others opened, anyone can claim to be that

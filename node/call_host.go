@@ -135,5 +135,5 @@ func (h callHost) CanServe(req *wire.Request) bool {
 }
 
 func (h callHost) Serve(c *call)       { h.n.server.serve(c) }
-func (h callHost) Replay(c *call) bool { return h.n.server.dedup.takes(c) }
-func (h callHost) Screen(c *call) bool { return h.n.server.proposals.rehearsals.screens(c) }
+func (h callHost) Replay(c *call) bool { return h.n.server.takesRepeated(c) }
+func (h callHost) Screen(c *call) bool { return h.n.server.proposals.screens(c) }

@@ -41,7 +41,7 @@ func (s *server) passToDriver(c *call, p wire.Procedure) {
 	}
 	t := CertifyTask{Number: s.certifying.add(c), Procedure: p, Token: c.Req.Token}
 	if c.Req.Once() {
-		t.Timeout, notesOf(c).begunIn = c.Deadline-s.n.now, s.term
+		t.Timeout, writeOf(c).begunIn = c.Deadline-s.n.now, s.term
 	}
 	s.n.env.Certify(t)
 }
@@ -50,7 +50,7 @@ func (s *server) passToDriver(c *call, p wire.Procedure) {
 // expired. Otherwise a leader that resumes from a pause would forward it to its successor, as if it were new.
 func (s *server) bindToTask(c *call) {
 	if procedure := s.certifying.waiting[c.Req.Task]; procedure != nil {
-		c.Term, notesOf(c).onBehalf = notesOf(procedure).begunIn, procedure
+		c.Term, writeOf(c).onBehalf = writeOf(procedure).begunIn, procedure
 	}
 }
 

@@ -34,11 +34,12 @@ func (s *server) reviewSpace() {
 	now, h := s.n.now, s.history
 	room, effects := s.space.Review(now, s.members(), h.maxBytes)
 	s.carryOut(effects)
-	s.gate.release()
+	s.proposals.reviewAwaitingSpace()
 	if h.on && s.dedup.ready() && s.levels.Permits(catalog.SinceHistoryLimit) {
 		s.carryOut(s.space.TendHistory(now, room,
-			disks.History{MaxBytes: h.maxBytes, KeyBytes: h.keyBytes, Awaited: s.gate.waitsFor(disks.HistoryPatience)}))
+			disks.History{MaxBytes: h.maxBytes, KeyBytes: h.keyBytes,
+				Awaited: s.proposals.awaitsSpaceFor(disks.HistoryPatience)}))
 	}
 	s.carryOut(s.space.HandOver(now, s.members(), room))
-	s.carryOut(s.space.AskVoters(now, s.members(), len(s.gate.held) > 0))
+	s.carryOut(s.space.AskVoters(now, s.members(), s.proposals.awaitsSpaceFor(0)))
 }

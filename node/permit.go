@@ -5,7 +5,6 @@ import (
 
 	"concord/acl"
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/wire"
 )
 
@@ -77,17 +76,23 @@ func (s *server) permit(c *call, d demand, then func()) {
 		return
 	}
 	s.readRights(client, func(resp *wire.Response) {
-		if resp.Code != wire.OK {
-			s.n.calls.Respond(c, resp)
-			return
-		}
-		err := resp.Answer.Value.(*catalog.Rights).At(s.n.wallTime(), d.kind, d.access, d.name)
-		if err != nil {
-			s.n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
+		if refusal := d.refusal(resp, s.n.wallTime()); refusal != nil {
+			s.n.calls.Respond(c, refusal)
 			return
 		}
 		then()
 	})
+}
+
+// refusal takes the response to readRights. It returns nil if the client has the permission.
+func (d demand) refusal(rights *wire.Response, wall time.Time) *wire.Response {
+	if rights.Code != wire.OK {
+		return rights
+	}
+	if err := rights.Answer.Value.(*catalog.Rights).At(wall, d.kind, d.access, d.name); err != nil {
+		return &wire.Response{Code: wire.Denied, Err: err.Error()}
+	}
+	return nil
 }
 
 // readRights looks up the permissions of a client. A server that is behind may still have a deleted token, so it asks
@@ -99,49 +104,6 @@ func (s *server) readRights(client *catalog.Client, then func(*wire.Response)) {
 		return
 	}
 	s.reads.own(nil, q, func(t *ReadTask) { then(t.Response) })
-}
-
-// longCommand is how long a command must be for the leader to try its permissions first. The log decides, but a refused
-// command in it costs all disks its length, and anybody can send one.
-const longCommand = 4 << 10
-
-// permitCommand calls then for a command. It first asks whether the client may give it if it is a long one, if no
-// rate limit bounds it, if it would prevent a downgrade, or if needsTrial says so.
-func (s *server) permitCommand(c *call, then func()) {
-	client, text := s.n.Client(c.Req), c.Req.Command
-	if client == nil || wire.IsRestore(text) ||
-		len(text) < longCommand && !c.Req.Exempt && wire.CommandKind(text) <= level.Oldest && !needsTrial(c) {
-		then()
-		return
-	}
-	cmd, err := wire.DecodeCommand(c.Req.Command)
-	if err != nil {
-		s.n.calls.Respond(c, refused(err.Error()))
-		return
-	}
-	trial := &catalog.Trial{Guarded: catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: cmd}}
-	s.reads.own(nil, trial, func(t *ReadTask) {
-		if t.Response.Code != wire.OK {
-			s.n.calls.Respond(c, t.Response)
-			return
-		}
-		if denial := t.Response.Answer.Value.(*catalog.Result); denial != nil {
-			s.n.calls.Respond(c, outcome(denial))
-			return
-		}
-		then()
-	})
-}
-
-// needsTrial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If such a
-// transaction were denied in the log, followers of an earlier release would give it the room of keys.
-func needsTrial(c *call) bool {
-	if wire.IsKVWrite(c.Req.Command) { // most are
-		return false
-	}
-	cmd, err := wire.DecodeCommand(c.Req.Command)
-	_, txn := cmd.(*catalog.TxnWrite)
-	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd))
 }
 
 func (n *Node) wallTime() time.Time { return time.Unix(0, int64(n.wall)) }

@@ -5,13 +5,18 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/node/forward"
 	"concord/wire"
 )
 
 // initialToken holds the calls with the initial management token while the leader is about to create it. Servers
 // report a leader some commits before that, and scripts use the token as soon as they do. No other token waits.
 type initialToken struct {
-	s       *server
+	wait  time.Duration // ACLConfig.InitialWait
+	calls *forward.Forwarder
+	read  func(*catalog.Client, catalog.Query, func(*ReadTask)) // reads.own
+	now   func() time.Duration
+
 	awaited string // its fingerprint; empty: there is none, or the state has had it
 	// The token never comes if the leader has another setting, so calls wait only for a while in each term.
 	term  uint64
@@ -19,8 +24,9 @@ type initialToken struct {
 }
 
 func newInitialToken(s *server, disk *Disk) initialToken {
-	k := initialToken{s: s}
-	if token := s.n.cfg.initialToken(); s.n.cfg.ACL.InitialWait > 0 && !slices.Contains(disk.InitialTokens, token) {
+	k := initialToken{wait: s.n.cfg.ACL.InitialWait, calls: s.n.calls, read: s.reads.own,
+		now: func() time.Duration { return s.n.now }}
+	if token := s.n.cfg.initialToken(); k.wait > 0 && !slices.Contains(disk.InitialTokens, token) {
 		k.awaited = token
 	}
 	return k
@@ -34,26 +40,21 @@ func (c *Config) initialToken() string {
 	return catalog.Fingerprint(c.ACL.InitialManagement)
 }
 
-// holds hands a call back to the forwarder if it has to wait, and reports whether it did.
-func (k *initialToken) holds(c *call) bool {
-	s := k.s
-	if k.awaited == "" || c.Req.Token != k.awaited || c.Req.Trusted || s.leader == "" {
+// holds tells whether a call has to wait for the token. term is that of the present leader.
+func (k *initialToken) holds(c *call, term uint64) bool {
+	if k.awaited == "" || c.Req.Token != k.awaited || c.Req.Trusted {
 		return false
 	}
-	if k.term != s.term {
-		k.term, k.until = s.term, s.n.now+s.n.cfg.ACL.InitialWait
+	if k.term != term {
+		k.term, k.until = term, k.now()+k.wait
 		// The token may exist without a record of it, as one that an earlier release has created.
-		s.reads.own(nil, &catalog.TokensQuery{Secret: k.awaited}, func(t *ReadTask) {
+		k.read(nil, &catalog.TokensQuery{Secret: k.awaited}, func(t *ReadTask) {
 			if t.Response.Code == wire.OK && len(t.Response.Answer.Value.([]*catalog.Token)) > 0 {
 				k.release()
 			}
 		})
 	}
-	if s.n.now >= k.until {
-		return false
-	}
-	s.n.calls.Retry(c)
-	return true
+	return k.now() < k.until
 }
 
 // touched looks for the token among the changes that were applied.
@@ -65,8 +66,8 @@ func (k *initialToken) touched(topics []catalog.Topic) {
 
 // release ends the waiting for good.
 func (k *initialToken) release() {
-	if k.awaited = ""; k.s.n.now < k.until {
-		k.s.n.calls.WakeSoon()
+	if k.awaited = ""; k.now() < k.until {
+		k.calls.WakeSoon()
 	}
 }
 

@@ -33,7 +33,7 @@ func TestWhoTheLeaderBelieves(t *testing.T) {
 		req := &wire.Request{ID: 7, Agent: c.agent, Command: wire.AppendCommand(nil, &catalog.Deregister{Node: "own"})}
 		n.OnMessage(transport.Envelope{From: "node:other", Conn: 3, Class: transport.RPC, Sender: c.sender,
 			Payload: wire.AppendRequest([]byte{rpcRequest}, req)})
-		taken := len(n.server.proposals.queue)
+		taken := n.server.proposals.places.count(queued)
 		w.settle(n)
 		if !c.denied {
 			require.Equal(t, 1, taken, name)

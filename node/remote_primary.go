@@ -38,22 +38,6 @@ func (s *server) sendHome(c *call) bool {
 	return true
 }
 
-// spareReplicas keeps the deletion of an auth method from deleting replicated tokens. A server of concord.2 would
-// delete them anyway. So while there may be one, all servers do, and a comparison restores the tokens at once.
-func (s *server) spareReplicas(c *call) {
-	if !s.n.cfg.copiesACLs() || !s.n.cfg.ACL.CopyTokens || wire.IsKVWrite(c.Req.Command) {
-		return
-	}
-	cmd, _ := wire.DecodeCommand(c.Req.Command)
-	if d, ok := cmd.(*catalog.DeleteAuthMethod); ok {
-		d.LocalOnly = s.levels.Permits(catalog.SinceLocalOnly)
-		notesOf(c).deletesReplicas = !d.LocalOnly
-		req := *c.Req
-		req.Command = wire.AppendCommand(nil, d)
-		c.Req = &req
-	}
-}
-
 func (s *server) sendToPrimary(c *call) {
 	req := *c.Req
 	req.Datacenter = s.n.cfg.ACL.Primary

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"concord/acl"
 	"concord/node/duty"
 	"concord/node/forward"
 	"concord/raft"
@@ -37,7 +36,6 @@ type server struct {
 	started startPoint
 	replay  replay
 	diskParts
-	gate spaceGate
 
 	committedBytes int // of the entries that the applier has
 
@@ -70,10 +68,11 @@ func newServer(n *Node, disk Disk) (*server, error) {
 		n.log(Warn, "server", "this server has its log but no state, and waits for a leader that can send one")
 	}
 	s.replay.done = s.replay.done && !s.repair.IsMissing()
-	s.gate, s.heartbeats = spaceGate{s: s, slow: map[reservation]slowWeight{}}, heartbeats{}
-	s.initial = newInitialToken(s, &disk)
-	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
-	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
+	s.heartbeats = heartbeats{}
+	s.dedup, s.lookups = newDedup(s, disk.Receipts), newTokenLookups(s)
+	s.reads, s.watches, s.duties = newReads(s), newWatches(s), newDuties(s, disk)
+	s.initial, s.history = newInitialToken(s, &disk), newHistoryKeeper(s, &disk.Applied)
+	s.proposals = newProposals(s)
 	n.reportDamagedLog(&disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
 	if err != nil {
@@ -252,13 +251,10 @@ func (s *server) serve(c *call) {
 	case refusal != nil:
 		s.n.calls.Respond(c, refusal)
 	case s.sendHome(c):
-	case s.initial.holds(c):
+	case s.leader != "" && s.initial.holds(c, s.term):
+		s.n.calls.Retry(c)
 	case c.Req.Command != nil:
-		d := demand{}
-		if wire.IsRestore(c.Req.Command) {
-			d = demand{kind: acl.ACL, access: acl.Write}
-		}
-		s.permit(c, d, func() { s.proposals.add(c) })
+		s.proposals.add(c)
 	case c.Req.Read != nil:
 		s.reads.serve(c)
 	case c.Req.Procedure != nil:
@@ -273,8 +269,7 @@ func (s *server) drain() bool {
 	s.confirmReplay()
 	s.bootstrap.tellCluster()
 	s.levels.record()
-	s.proposals.flush()
-	s.proposals.rehearsals.next()
+	s.proposals.drain()
 	if !s.raft.HasReady() {
 		return false
 	}
@@ -454,7 +449,7 @@ func (s *server) lostLeadership() {
 		d.follow()
 	}
 	s.space.OnStepDown()
-	s.gate.release()
+	s.proposals.reviewAwaitingSpace()
 	s.reads.reroute()
 	s.watches.reroute()
 }

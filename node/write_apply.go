@@ -32,7 +32,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	s.hasApplied(last.Index, last.Term)
 	s.raft.Applied(s.n.now, last.Index)
 	s.dedup.applied(last.Term, d.Outcome.Stamped)
-	s.history.applied(&d.Outcome.Applied)
+	s.followHistory(&d.Outcome.Applied)
 	s.levels.applied(&d.Outcome.Applied)
 	s.proposals.applied(entries, &d.Outcome)
 	s.watches.touched(d.Outcome.Topics)
@@ -45,6 +45,15 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 		s.n.env.Foreign(ForeignTask{Look: true})
 	}
 	s.reads.release()
+}
+
+// followHistory passes the history's settings in the applied state to those who keep the history.
+func (s *server) followHistory(a *machine.Applied) {
+	if s.history.on && !a.History && s.replay.done {
+		s.n.log(Warn, "server", "history is off, and its records are deleted")
+	}
+	s.history.applied(a)
+	s.led.History.OnApplied(a.History, s.dedup.ready())
 }
 
 // noteTopics tells the leader's duties which parts of the state have changed.
@@ -111,7 +120,7 @@ func (s *server) onInstalled(d *ApplyDone) {
 	s.carryOut(s.repair.OnInstalled())
 	s.dedup.applied(meta.Term, true)
 	s.offset = d.Applied.Offset
-	s.history.applied(&d.Applied)
+	s.followHistory(&d.Applied)
 	s.levels.applied(&d.Applied)
 	s.hasApplied(meta.Index, meta.Term)
 	s.raft.ChunkWritten(s.n.now, w, nil)

@@ -2,17 +2,24 @@ package node
 
 import (
 	"cmp"
-	"slices"
+	"time"
 
 	"concord/catalog"
 	"concord/node/machine"
+	"concord/node/upgrade"
 	"concord/wire"
 )
 
 // historyKeeper is the leader's part in the history (catalog/DESIGN.md). It adds the origin to each command, and turns
 // the history on in a new cluster. While the history is off it writes nothing that an earlier release cannot apply.
 type historyKeeper struct {
-	s         *server
+	cfg    *Config
+	log    logger
+	levels *upgrade.Gate
+	dedup  *dedup
+	// postponesExpiry is server.postponesExpiry.
+	postponesExpiry func(byAge bool) bool
+
 	used, on  bool   // as of the applied state, as is byDefault
 	byDefault bool   // it is on without its config entry
 	maxBytes  uint64 // of its settings
@@ -22,65 +29,55 @@ type historyKeeper struct {
 }
 
 func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
-	return &historyKeeper{s: s, used: a.Used, on: a.History, byDefault: a.Founded, maxBytes: a.HistoryBytes,
-		keyBytes: a.KeyHistoryBytes}
+	h := &historyKeeper{cfg: &s.n.cfg, log: s.n.log, levels: s.levels.Gate, dedup: s.dedup,
+		postponesExpiry: s.postponesExpiry}
+	h.applied(a)
+	return h
 }
 
 // applied follows the state.
 func (h *historyKeeper) applied(a *machine.Applied) {
-	if h.on && !a.History && h.s.replay.done {
-		h.s.n.log(Warn, "server", "history is off, and its records are deleted")
-	}
 	h.used, h.on, h.byDefault, h.maxBytes, h.keyBytes = a.Used, a.History, a.Founded, a.HistoryBytes, a.KeyHistoryBytes
-	h.s.led.History.OnApplied(h.on, h.s.dedup.ready())
 }
 
-// undecided tells that the cluster may be new, or that an entry of an earlier term may turn the history on. A leader
-// knows once it has applied those. Its commands wait until then.
-func (h *historyKeeper) undecided() bool { return !h.on && h.s.leads() && !h.s.dedup.ready() }
+// undecided tells a leader that the cluster may be new, or that an entry of an earlier term may turn the history on. Its
+// commands wait until it has applied the entries of earlier terms.
+func (h *historyKeeper) undecided() bool { return !h.on && !h.dedup.ready() }
 
-// found puts the command that marks a new cluster before its first commands. Every leader of an unused state does so,
-// so a log with any command begins with that one.
-func (h *historyKeeper) found(queue []*call) []*call {
-	s := h.s
-	if !s.n.cfg.HistoryByDefault || h.used || h.founded == s.term || !s.dedup.ready() {
-		return queue
+// foundsCluster tells, once in a term, that the next batch must begin with the command that marks a new cluster. Every
+// leader of an unused state proposes that command, so it comes first in any log.
+func (h *historyKeeper) foundsCluster(term uint64) bool {
+	if !h.cfg.HistoryByDefault || h.used || h.founded == term || !h.dedup.ready() {
+		return false
 	}
-	if h.founded = s.term; !s.levels.Permits(catalog.SinceHistory) {
-		return queue
-	}
-	return slices.Insert(queue, 0, s.insertedCall(&catalog.TendHistory{Found: true, Elected: true}))
+	h.founded = term
+	return h.levels.Permits(catalog.SinceHistory)
 }
 
-// admits refuses the commands that need a history while there is none. In the log they would prevent a downgrade.
-func (h *historyKeeper) admits(command []byte) error {
-	if !h.on && h.s.dedup.ready() && catalog.NeedsHistory(wire.CommandKind(command)) {
-		return catalog.ErrHistoryOff
-	}
-	return nil
+// isMissingFor tells whether a command needs a history, and there is none.
+func (h *historyKeeper) isMissingFor(command []byte) bool {
+	return !h.on && h.dedup.ready() && catalog.NeedsHistory(wire.CommandKind(command))
 }
 
-// setOrigin completes the log entry of a call, which so many others precede in its proposal. rehearsed may be nil.
-func (h *historyKeeper) setOrigin(e *wire.Entry, c *call, command []byte, place int, rehearsed *catalog.Rehearsed) {
-	s := h.s
+// needsOrigin notes that a command is proposed at an index, and tells whether the history may be on when it is applied.
+func (h *historyKeeper) needsOrigin(command []byte, index, applied uint64) bool {
 	// Such a command counts even while the history is on, because one that turns it off may be under way.
 	if catalog.MayEnableHistory(wire.CommandKind(command), h.byDefault) {
-		h.opening = s.raft.LastIndex() + uint64(place) + 1
+		h.opening = index
 	}
-	if !h.on && h.opening <= s.applied {
-		return
+	return h.on || h.opening > applied
+}
+
+// loggedOrigin is the origin of a write with the limits that its log entry gets.
+func (h *historyKeeper) loggedOrigin(w *write, wall time.Time) catalog.Origin {
+	origin := h.origin(w, wall)
+	if w.rehearsed != nil {
+		origin.Rows = w.rehearsed.Rows
 	}
-	origin := h.origin(c)
-	if rehearsed != nil {
-		origin.Rows = rehearsed.Rows
+	if w.rehearsed != nil && w.rehearsed.Exceeds || h.mayExceed(w.command) {
+		origin.Limited = h.levels.Permits(catalog.SinceAllowance)
 	}
-	if rehearsed != nil && rehearsed.Exceeds || h.mayExceed(command) {
-		origin.Limited = s.levels.Permits(catalog.SinceAllowance)
-	}
-	if client := s.n.Client(c.Req); client != nil && wire.IsRestore(command) {
-		origin.Token = client.Token
-	}
-	e.SetOrigin(&origin)
+	return origin
 }
 
 // mayExceed tells whether a command may be too large for the history. Whether it is, the servers find out as they apply
@@ -98,26 +95,26 @@ func (h *historyKeeper) mayExceed(command []byte) bool {
 }
 
 // warnTooLarge says what the history has lost to an entry that was beyond its allowance.
-func (h *historyKeeper) warnTooLarge(entry []byte, c *call, index uint64) {
+func (h *historyKeeper) warnTooLarge(entry, command []byte, index uint64) {
 	outcome := "is recorded without old values"
 	if origin, _ := wire.CutOrigin(entry); !origin.Limited {
-		if !h.mayExceed(c.Req.Command) { // finishing the upgrade would not help
+		if !h.mayExceed(command) { // finishing the upgrade would not help
 			return
 		}
 		outcome = "pushes out the older records of its budget: to keep them next time, " +
-			runFinish(h.s.n.cfg.Datacenter)
+			runFinish(h.cfg.Datacenter)
 	}
-	h.s.n.log(Warn, "server", "a write is too large for the history, and "+outcome, "index", index)
+	h.log(Warn, "server", "a write is too large for the history, and "+outcome, "index", index)
 }
 
-func (h *historyKeeper) origin(c *call) catalog.Origin {
-	from := c.Req.Origin
-	h.s.n.origins.sign(&from, false)
-	o := catalog.Origin{Time: h.s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For),
-		Checks: h.s.levels.Stored() >= catalog.SinceUndo && !wire.IsKVWrite(c.Req.Command)}
-	o.NoExpiry = h.s.levels.Stored() >= catalog.SinceNoExpiry && h.postponesExpiry(tendsHistory(c))
+// origin says who has made a write, and when.
+func (h *historyKeeper) origin(w *write, wall time.Time) catalog.Origin {
+	from := &w.Req.Origin
+	o := catalog.Origin{Time: wall, Agent: cmp.Or(from.Agent, h.cfg.Name), Address: cmp.Or(from.Address, from.For),
+		Checks: h.levels.Stored() >= catalog.SinceUndo && !wire.IsKVWrite(w.Req.Command)}
+	o.NoExpiry = h.levels.Stored() >= catalog.SinceNoExpiry && h.postponesExpiry(w.tendsHistory)
 	if o.Checks && from.Definitions != "" {
-		o.Definitions = catalog.AcceptDefinitions(c.Req.Subject(), from.Definitions)
+		o.Definitions = catalog.AcceptDefinitions(w.Req.Subject(), from.Definitions)
 	}
 	return o
 }
@@ -128,18 +125,16 @@ func expiresByAge(cmd catalog.Command) bool {
 	return is && tend.Limit == 0
 }
 
-func tendsHistory(c *call) bool { return notesOf(c).tendsHistory }
-
 // postponesExpiry tells whether a search among old records could stop a quorum of the servers. The expiry by age also
 // waits for their first verification. That by size waits only for known damage, and only while the disks have room.
-func (h *historyKeeper) postponesExpiry(byAge bool) bool {
+func (s *server) postponesExpiry(byAge bool) bool {
 	if byAge {
-		return h.s.repair.QuorumNeedsUnverified(h.s.members(), h.s.n.Verification())
+		return s.repair.QuorumNeedsUnverified(s.members(), s.n.Verification())
 	}
-	return !h.s.space.IsRefusing() && h.s.repair.QuorumNeedsDamaged(h.s.members())
+	return !s.space.IsRefusing() && s.repair.QuorumNeedsDamaged(s.members())
 }
 
 // withholds tells whether a command of the leader must wait, because an earlier release would ignore Origin.NoExpiry.
 func (h *historyKeeper) withholds(cmd catalog.Command) bool {
-	return expiresByAge(cmd) && h.s.levels.Stored() < catalog.SinceNoExpiry && h.postponesExpiry(true)
+	return expiresByAge(cmd) && h.levels.Stored() < catalog.SinceNoExpiry && h.postponesExpiry(true)
 }

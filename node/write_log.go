@@ -1,18 +1,23 @@
 package node
 
 import (
-	"concord/catalog"
 	"concord/replica/logwriter"
+	"concord/wire"
 )
 
-// entryOf returns the data of the log entry for the command of a call. write is the call that gets the receipt, and
-// place is how many entries precede this one in its proposal. rehearsed may be nil.
-func (s *server) entryOf(c, write *call, command []byte, place int, rehearsed *catalog.Rehearsed) []byte {
+// entryOf returns the data of the log entry that a write gets at an index.
+func (s *server) entryOf(w *write, index uint64) []byte {
 	e := &s.entry
-	e.Reset(command)
-	s.n.guard(e, c, command)
-	s.dedup.stamp(e, write)
-	s.history.setOrigin(e, c, command, place, rehearsed)
+	e.Reset(w.command)
+	s.n.guard(e, w.call, w.command)
+	s.dedup.stamp(e, w.client())
+	if s.history.needsOrigin(w.command, index, s.applied) {
+		origin := s.history.loggedOrigin(w, s.n.wallTime())
+		if wire.IsRestore(w.command) && s.n.Client(w.Req) != nil {
+			origin.Token = w.Req.Token
+		}
+		e.SetOrigin(&origin)
+	}
 	return e.Bytes()
 }
 

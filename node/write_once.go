@@ -8,13 +8,17 @@ import (
 	"concord/node/clock"
 	"concord/node/forward"
 	"concord/node/machine"
+	"concord/node/upgrade"
 	"concord/wire"
 )
 
 // dedup keeps a leader from proposing a write again that has a receipt (forward/DESIGN.md). The forwarder does so for writes
 // that have none yet, because they are still running.
 type dedup struct {
-	s        *server
+	calls   *forward.Forwarder
+	leadsIn func(term uint64) bool
+	counted func() time.Duration // the present time, by Clock.Counted
+
 	receipts *machine.Receipts
 	term     uint64        // of the last applied entry
 	stamped  time.Duration // when this server made or applied the last stamp, by Clock.Counted
@@ -24,50 +28,49 @@ func newDedup(s *server, receipts *machine.Receipts) *dedup {
 	if receipts == nil {
 		receipts = new(machine.Receipts)
 	}
-	return &dedup{s: s, receipts: receipts, stamped: s.n.clock.Counted(s.n.now)}
+	counted := func() time.Duration { return s.n.clock.Counted(s.n.now) }
+	return &dedup{calls: s.n.calls, leadsIn: s.leadsIn, counted: counted, receipts: receipts, stamped: counted()}
 }
 
 // ready tells whether this server leads, and has the receipts of all earlier terms.
-func (d *dedup) ready() bool { return d.s.leadsIn(d.term) }
+func (d *dedup) ready() bool { return d.leadsIn(d.term) }
 
 // applied notes the term of the last applied entry, and whether the receipts have new stamps.
 func (d *dedup) applied(term uint64, stamps bool) {
 	was := d.ready()
 	if d.term = term; stamps && !was {
-		d.stamped = d.s.n.clock.Counted(d.s.n.now)
+		d.stamped = d.counted()
 	}
 	if !was && d.ready() {
-		d.s.n.calls.WakeSoon()
+		d.calls.WakeSoon()
 	}
 }
 
-func (d *dedup) sinceStamp() time.Duration { return max(0, d.s.n.clock.Counted(d.s.n.now)-d.stamped) }
+func (d *dedup) sinceStamp() time.Duration { return max(0, d.counted()-d.stamped) }
 
-// takes responds to a write that is not new, or may not be. It reports false if the write may begin.
-func (d *dedup) takes(c *call) bool {
-	n := d.s.n
-	write := c.Write
-	write.Age = n.calls.Age(c)
-	receipt, covered, err := d.find(write, ownerOf(c))
+// lookUp returns the receipt of a write, or a refusal if the write has none and still must not begin. It returns neither
+// for a new write.
+func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal *wire.Response) {
+	id := c.Write
+	id.Age = d.calls.Age(c)
+	receipt, covered, err := d.find(id, ownerOf(c))
 	covered += d.sinceStamp()
-	switch age := write.Age; {
+	switch {
 	case err != nil:
-		n.calls.Respond(c, forward.Unknown(err.Error()))
+		return nil, forward.Unknown(err.Error())
 	case receipt != nil:
-		d.replay(c, receipt)
+		return receipt, nil
 	case c.Req.Command == nil && c.Req.Procedure == nil:
-		n.calls.Respond(c, notSeen())
-	case c.Write.Key != nil && d.s.levels.Lacking(catalog.SinceWriteIDs) != "": // a follower would not keep it
-		n.calls.Respond(c, forward.NoKeys())
-	case c.Write.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
-		n.calls.Respond(c, &wire.Response{Code: wire.Busy,
-			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"})
-	case c.Write.Key == nil && age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < age:
-		n.calls.Respond(c, final(forward.Unknown("the write is too old to look up")))
-	default:
-		return false
+		return nil, notSeen()
+	case id.Key != nil && levels.Lacking(catalog.SinceWriteIDs) != "": // a follower would not keep the key
+		return nil, forward.NoKeys()
+	case id.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
+		return nil, &wire.Response{Code: wire.Busy,
+			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"}
+	case id.Key == nil && id.Age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < id.Age:
+		return nil, final(forward.Unknown("the write is too old to look up"))
 	}
-	return true
+	return nil, nil
 }
 
 // find is Receipts.Find for both IDs of a write. The denial of another token says nothing about this one.
@@ -104,5 +107,5 @@ func (d *dedup) stamp(e *wire.Entry, c *call) {
 	}
 	tick := d.sinceStamp()
 	d.stamped += tick
-	e.Stamp(&wire.Stamp{ID: c.Write.ID, Owner: ownerOf(c), Tick: tick, Key: c.Write.Key, Retry: d.s.n.calls.Age(c) > 0})
+	e.Stamp(&wire.Stamp{ID: c.Write.ID, Owner: ownerOf(c), Tick: tick, Key: c.Write.Key, Retry: d.calls.Age(c) > 0})
 }

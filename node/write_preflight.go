@@ -9,71 +9,66 @@ import (
 	"concord/wire"
 )
 
-// preflight keeps the commands out of the log that would meet a bad block of the leader's state. A server can neither
-// apply nor skip such a command. See "Commands on damaged states" in datadir/DESIGN.md.
-type preflight struct {
-	s       *server
-	running bool
-}
+// A preflight is the trial run of a whole batch. It keeps the commands out of the log that would meet a bad block of the
+// leader's state, because a server can neither apply nor skip such a command. See "Commands on damaged states" in
+// datadir/DESIGN.md.
 
-// takesBatch reports whether the next batch needs a preflight, which then proposes it.
-func (f *preflight) takesBatch() bool {
-	s := f.s
+// preflightTakesBatch reports whether the next batch needs a preflight, which then proposes the batch.
+func (p *proposals) preflightTakesBatch() bool {
+	s := p.s
 	switch {
 	case !s.leads():
 		return false
-	case f.running:
+	case p.preflighting:
 	case s.repair.IsNeeded():
-		if s.applied == s.raft.LastIndex() { // what a command reads depends on all those before it
-			f.begin()
+		if s.applied == s.raft.LastIndex() { // what a command reads depends on all commands before it
+			p.beginPreflight()
 		}
-	case s.n.cfg.Verification != nil && slices.ContainsFunc(s.proposals.batch.calls, tendsHistory):
-		f.begin() // nothing else reads those files between two verifications
+	case s.n.cfg.Verification != nil && p.places.find(batched, func(w *write) bool { return w.tendsHistory }) != nil:
+		p.beginPreflight() // nothing else reads the history's old files between two verifications
 	default:
 		return false
 	}
 	return true
 }
 
-// begin leaves the calls in the batch, so that they keep their room and their order, and go to the next leader as usual.
-func (f *preflight) begin() {
-	s, p := f.s, f.s.proposals
+// beginPreflight leaves the writes in the batch, so that they keep their room and their order, and go to the next leader
+// as usual.
+func (p *proposals) beginPreflight() {
+	s := p.s
 	p.fillBatch()
-	term, count := s.term, len(p.batch.calls)
-	q, calls := f.query(p.batch.calls)
-	f.running = true
+	term, count := s.term, p.places.count(batched)
+	q, tried := p.preflightQuery()
+	p.preflighting = true
 	s.reads.own(nil, q, func(t *ReadTask) {
-		if f.running = false; !s.leadsIn(term) {
+		if p.preflighting = false; !s.leadsIn(term) {
 			return
 		}
-		passed := p.batch.take(count)
-		for i, c := range calls {
+		passed := p.places.take(batched, count)
+		for i, w := range tried {
 			if refusal := preflightRefusal(t.Response, i); refusal != nil {
-				passed = slices.DeleteFunc(passed, func(other *call) bool { return other == c })
-				s.n.calls.Respond(c, refusal)
+				passed = slices.DeleteFunc(passed, func(other *write) bool { return other == w })
+				p.settle(w, respond(refusal))
 			}
 		}
-		p.propose(s.history.found(p.withACLStarts(passed)))
+		p.propose(passed)
 	})
 }
 
-// query also returns the calls whose commands are in it. The steps of a restore are not the catalog's.
-func (f *preflight) query(batch []*call) (q *catalog.Preflight, calls []*call) {
-	s := f.s
+// preflightQuery also returns the writes whose commands are in the query. The steps of a restore are left out, because
+// they are no commands of the catalog.
+func (p *proposals) preflightQuery() (q *catalog.Preflight, tried []*write) {
+	s := p.s
 	q = &catalog.Preflight{Format: s.levels.Stored(), Index: s.raft.LastIndex() + s.offset + 1}
-	for _, c := range batch {
-		cmd, err := wire.DecodeCommand(c.Req.Command)
+	for w := range p.places.all(batched) {
+		cmd, origin, err := p.asApplied(w)
 		if err != nil {
 			continue
 		}
-		if client := s.n.Client(c.Req); client != nil {
-			cmd = &catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: cmd}
-		}
-		origin := s.history.origin(c)
-		origin.Limited = s.history.mayExceed(c.Req.Command) && s.levels.Permits(catalog.SinceAllowance)
-		q.Commands, q.Origins, calls = append(q.Commands, cmd), append(q.Origins, origin), append(calls, c)
+		origin.Limited = s.history.mayExceed(w.Req.Command) && s.levels.Permits(catalog.SinceAllowance)
+		q.Commands, q.Origins, tried = append(q.Commands, cmd), append(q.Origins, origin), append(tried, w)
 	}
-	return q, calls
+	return q, tried
 }
 
 // preflightRefusal is the response to command i of a preflight, or nil if it has passed.

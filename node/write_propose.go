@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +9,7 @@ import (
 	"time"
 
 	"concord/catalog"
-	"concord/internal/fair"
+	"concord/internal/invariant"
 	"concord/node/forward"
 	"concord/node/machine"
 	"concord/raft"
@@ -18,85 +17,26 @@ import (
 	"concord/wire"
 )
 
-// proposals are the calls that wait for an entry of the Raft log to be applied.
+// proposals takes the commands of a server through their stages (write_stages.go), and responds when they are applied.
+// It is the only part of the write path that sees the whole server.
 type proposals struct {
 	s       *server
-	queue   []*call             // commands that have arrived since the last drain
-	batch   batch               // commands to be proposed at the next drain that the pace allows
-	backlog fair.Queue[*call]   // commands for which there was no room in it (write_queue.go)
-	pending map[uint64]proposal // proposed commands, by index
-	changes map[uint64][]*call  // wait until the membership change with this index is applied
-	made    uint64              // commands, since the start
+	places  places
+	changes map[uint64][]*call // wait until the membership change with this index is applied
+	made    uint64             // commands, since the start
 	// logged counts the bytes of all proposed commands, and settled is that count at the last one with an outcome.
 	logged, settled uint64
 	reserved        reservations
 	rehearsals      rehearsals
-	preflight       preflight
+	gate            spaceGate
+	preflighting    bool // the trial run of the batch is under way
 	trails          trails
 	pace            pacer
 }
 
-type proposal struct {
-	call *call
-	term uint64
-	end  uint64 // proposals.logged after it
-}
-
-// notes are what a server knows about the command of a call before it is proposed.
-type notes struct {
-	onBehalf *call             // the client's write that this command of the leader completes, or nil
-	begunIn  uint64            // the term in which the driver got this procedure
-	startACL *catalog.StartACL // follows this end of a restore in the log
-	admitted bool              // it is in the next batch or in the backlog
-	screened bool              // see rehearsals.screens
-	late     bool              // it was refused after its turn had come, and has a reservation
-
-	deletesReplicas bool // see spareReplicas
-	tendsHistory    bool // see expiresByAge
-
-	weight *catalog.Weight // nil: the spaceGate has not needed it
-	heldAt time.Duration   // since when it waits for space; 0: it does not
-}
-
-func notesOf(c *call) *notes {
-	if c.Notes == nil {
-		c.Notes = new(notes)
-	}
-	return c.Notes.(*notes)
-}
-
 func newProposals(s *server) *proposals {
-	return &proposals{s: s, pending: map[uint64]proposal{}, changes: map[uint64][]*call{}, trails: trails{},
-		rehearsals: rehearsals{s: s}, preflight: preflight{s: s}}
-}
-
-// add takes in a command.
-func (p *proposals) add(c *call) {
-	if cfg := &p.s.n.cfg; wire.CommandKind(c.Req.Command) > cfg.Level { // it is from a newer agent
-		p.s.n.calls.Respond(c, tooOld(cfg.Name, cfg.Level))
-		return
-	}
-	p.s.spareReplicas(c)
-	err := p.s.history.admits(c.Req.Command)
-	if err == nil {
-		err = acceptable(c, p.s.n.cfg.SessionTTLMin)
-	}
-	if err != nil {
-		p.s.n.calls.Respond(c, refused(err.Error()))
-		return
-	}
-	p.s.permitCommand(c, func() { p.enqueue(c) })
-}
-
-// enqueue puts a command before the log. Few need a read first.
-func (p *proposals) enqueue(c *call) {
-	switch {
-	case isRevert(c):
-		p.rehearsals.add(c, p.s.term)
-	case p.takesUndo(c), p.takesRestoreEnd(c):
-	default:
-		p.queue = append(p.queue, c)
-	}
+	return &proposals{s: s, places: newPlaces(), changes: map[uint64][]*call{}, trails: trails{},
+		gate: newSpaceGate(&s.space, s.members, s.history)}
 }
 
 // Propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.
@@ -104,7 +44,7 @@ func (l leadership) Propose(cmd catalog.Command, done func(*wire.Response)) {
 	l.proposeFor(nil, cmd, done)
 }
 
-// proposeFor does so with the command that completes a client's procedure. Its result is the receipt of that call.
+// proposeFor is Propose for the command that completes a client's procedure. Its result is the receipt of that call.
 func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Response)) {
 	data := wire.AppendCommand(nil, cmd)
 	if len(data) > maxOwnCommand {
@@ -120,13 +60,17 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 		req.Origin = c.Req.Origin
 	}
 	l.n.origins.sign(&req.Origin, false)
-	l.n.start(&call{Done: done, Req: req, Term: l.term, Notes: &notes{onBehalf: c, tendsHistory: expiresByAge(cmd)}})
+	w := writeOf(&call{Done: done, Req: req, Term: l.term})
+	w.onBehalf, w.tendsHistory = c, expiresByAge(cmd)
+	l.n.start(w.call)
 }
 
-// insertedCall is a command of the leader that needs a certain place in a batch. Nobody waits for its result.
-func (s *server) insertedCall(cmd catalog.Command) *call {
+// inserted makes a write of the leader that needs a certain place in a batch. Nobody waits for its result.
+func (p *proposals) inserted(cmd catalog.Command) *write {
 	req := &wire.Request{Trusted: true, Command: wire.AppendCommand(nil, cmd)}
-	return &call{Req: req, Term: s.term, Done: func(*wire.Response) {}}
+	w := writeOf(&call{Req: req, Term: p.s.term, Done: func(*wire.Response) {}})
+	p.places.move(w, checking)
+	return w
 }
 
 // maxOwnCommand bounds what a leader proposes by itself. An entry that is larger than a message never gets to the
@@ -140,7 +84,7 @@ func (p *proposals) deadline() time.Duration {
 	switch {
 	case p.due() && p.waits():
 		return p.pace.until
-	case p.backlog.Len() > 0 || len(p.rehearsals.waiting) > 0:
+	case p.places.count(backlogged) > 0 || p.places.count(awaitingRehearsal) > 0:
 		return p.reserved.deadline()
 	}
 	return never
@@ -148,69 +92,70 @@ func (p *proposals) deadline() time.Duration {
 
 func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.CommitIndex()) }
 
-// flush proposes the commands for which there is room. If some of them are refused, others get their room.
-func (p *proposals) flush() {
-	p.reserved.expire(p.s.n.now)
-	if p.admit(); !p.due() || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
-		p.s.n.cfg.FaultPoints.Fire("node/late-proposal") || p.preflight.takesBatch() {
-		return
-	}
-	for again := true; again; again = p.backlogMoves() && !p.waits() {
-		p.propose(p.s.history.found(p.withACLStarts(p.takeBatch())))
+// drain moves all writes that can go on without a further input.
+func (p *proposals) drain() {
+	p.flush()
+	p.rehearseNext()
+	if invariant.Expensive {
+		err := p.places.verify()
+		invariant.Check(err == nil, "%v", err)
 	}
 }
 
-// propose gives Raft some commands at once.
-func (p *proposals) propose(queue []*call) {
-	n := p.s.n
-	if n.cfg.FaultPoints.Fire("node/refuse-proposals") { // as after raft.ErrTooMuchUncommitted
-		p.refuse(queue)
+// flush proposes the commands for which there is room. If some of them are refused, others get their room.
+func (p *proposals) flush() {
+	s := p.s
+	p.reserved.expire(s.n.now)
+	if p.assignRoom(); !p.due() || p.waits() || s.leads() && s.history.undecided() || s.levels.undecided() ||
+		s.n.cfg.FaultPoints.Fire("node/late-proposal") || p.preflightTakesBatch() {
 		return
 	}
-	calls, data, end := queue[:0], make([][]byte, 0, len(queue)), p.logged
-	for _, c := range queue {
-		switch write := cmp.Or(notesOf(c).onBehalf, c); {
-		case c.Abandoned(), write != c && n.calls.Expired(write):
-			n.calls.Respond(c, final(forward.Unknown("the request was canceled by its caller")))
-		case p.refuseLate(c): // because it waited for room, a permission or its rehearsal
-		case !n.calls.MayPropose(write) && write != c:
-			n.calls.Respond(c, forward.LeadershipLost())
-		case !n.calls.MayPropose(write):
-			n.calls.Retry(c)
-		default:
-			command, rehearsed := p.rehearsals.logged(c, p.s.raft.LastIndex()+uint64(len(data))+1)
-			if refusal := p.s.levels.refusal(wire.CommandKind(command)); refusal != nil {
-				n.calls.Respond(c, refusal)
-				continue
-			}
-			if !p.s.gate.admits(c, rehearsed) {
-				continue
-			}
-			entry := p.s.entryOf(c, write, command, len(data), rehearsed)
-			p.logged += uint64(len(entry))
-			calls, data = append(calls, c), append(data, entry)
+	for again := true; again; again = p.backlogMoves() && !p.waits() {
+		p.fillBatch()
+		p.propose(p.places.take(batched, p.places.count(batched)))
+	}
+}
+
+// propose gives Raft the writes of a batch that pass the checks of onProposal.
+func (p *proposals) propose(batch []*write) {
+	s, n := p.s, p.s.n
+	if batch = p.withACLStarts(batch); s.history.foundsCluster(s.term) {
+		batch = slices.Insert(batch, 0, p.inserted(&catalog.TendHistory{Found: true, Elected: true}))
+	}
+	if n.cfg.FaultPoints.Fire("node/refuse-proposals") { // as after raft.ErrTooMuchUncommitted
+		p.refuse(batch)
+		return
+	}
+	passed, data := batch[:0], make([][]byte, 0, len(batch))
+	for _, w := range batch {
+		if d := p.lastChecks(w); !d.passes() {
+			p.settle(w, d)
+			continue
 		}
+		entry := s.entryOf(w, s.raft.LastIndex()+uint64(len(data))+1)
+		p.logged += uint64(len(entry))
+		w.end, passed, data = p.logged, append(passed, w), append(data, entry)
 	}
-	first, term, err := p.s.raft.Propose(n.now, data...)
-	p.s.space.OnProposed(p.s.raft.LastIndex())
+	first, term, err := s.raft.Propose(n.now, data...)
+	s.space.OnProposed(s.raft.LastIndex())
 	if err == nil && len(data) > 0 {
-		p.pace.proposed(n.now, p.s.raft.LastIndex())
+		p.pace.proposed(n.now, s.raft.LastIndex())
 	}
-	for i, c := range calls {
+	for i, w := range passed {
 		switch err {
 		case nil:
-			end += uint64(len(data[i]))
-			p.s.levels.written(data[i])
-			p.pending[first+uint64(i)] = proposal{c, term, end}
+			s.levels.written(data[i])
+			w.entry = raft.Position{Index: first + uint64(i), Term: term}
+			p.settle(w, waitIn(proposed))
 			p.made++
-			if c.Trail != nil {
-				c.Trail.End("propose", n.now)
-				p.trails[first+uint64(i)] = c.Trail
+			if w.Trail != nil {
+				w.Trail.End("propose", n.now)
+				p.trails[w.entry.Index] = w.Trail
 			}
 		case raft.ErrTooMuchUncommitted:
-			n.calls.Respond(c, tooManyWrites())
+			p.settle(w, respond(tooManyWrites()))
 		default: // this server has no leadership, or is about to lose it: the next leader will take the command
-			n.calls.Retry(c)
+			p.settle(w, retry())
 		}
 	}
 }
@@ -244,27 +189,26 @@ func (p *proposals) applied(entries []raft.Entry, out *machine.Outcome) {
 	}
 }
 
-// resolve answers the proposal that became the entry, or whose place another entry took.
+// resolve responds to the write that became an entry, or whose index another entry took.
 func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
-	was, ok := p.pending[e.Index]
-	if !ok {
+	w := p.places.byIndex[e.Index]
+	if w == nil {
 		return
 	}
-	delete(p.pending, e.Index)
-	if was.term != e.Term {
-		p.s.n.calls.Route(was.call) // another leader's entry is there: ours was never committed
+	if w.entry.Term != e.Term {
+		p.settle(w, reroute()) // another leader's entry is there, so the write was never committed
 		return
 	}
-	was.call.Trail.End("apply", p.s.n.now)
-	p.settled = was.end
+	w.Trail.End("apply", p.s.n.now)
+	p.settled = w.end
 	result := out.Results[i]
 	if result.TooLarge {
-		p.s.history.warnTooLarge(e.Data, was.call, result.Index)
+		p.s.history.warnTooLarge(e.Data, w.Req.Command, result.Index)
 	}
-	if noted, ok := was.call.Notes.(*notes); ok && noted.deletesReplicas && result.OK {
+	if w.deletesReplicas && result.OK {
 		p.s.led.OnReplicasDeleted()
 	}
-	p.s.n.calls.Respond(was.call, final(outcome(&result)))
+	p.settle(w, respond(final(outcome(&result))))
 }
 
 // outcome is the answer to a command with a result.
@@ -291,10 +235,9 @@ func (p *proposals) giveUp() {
 
 // dropFrom gives up the commands from an index on that were proposed before a term.
 func (p *proposals) dropFrom(index, term uint64) {
-	for _, i := range slices.Sorted(maps.Keys(p.pending)) {
-		if was := p.pending[i]; i >= index && was.term < term {
-			delete(p.pending, i)
-			p.s.n.calls.Respond(was.call, forward.LeadershipLost())
+	for _, i := range slices.Sorted(maps.Keys(p.places.byIndex)) {
+		if w := p.places.byIndex[i]; i >= index && w.entry.Term < term {
+			p.settle(w, respond(forward.LeadershipLost()))
 		}
 	}
 }

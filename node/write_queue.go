@@ -31,7 +31,7 @@ func (n *Node) Backlog() Bounds {
 		return Bounds{}
 	}
 	p := n.server.proposals
-	return Bounds{p.unappliedBytes(), len(p.pending), p.backlog.Cost(), n.server.committedBytes}
+	return Bounds{p.unappliedBytes(), p.places.count(proposed), p.places.backlog.Cost(), n.server.committedBytes}
 }
 
 // TakesBulk reports whether the driver should pass in inputs of the priority Bulk. Otherwise their senders wait, which
@@ -40,7 +40,7 @@ func (n *Node) Backlog() Bounds {
 // has sent to the leader.
 func (n *Node) TakesBulk() bool {
 	return n.server == nil ||
-		n.server.proposals.backlog.CostOf(bulkCallers)+n.calls.BulkBytes() < n.cfg.Bounds.QueuedBytes/4
+		n.server.proposals.places.backlog.CostOf(bulkCallers)+n.calls.BulkBytes() < n.cfg.Bounds.QueuedBytes/4
 }
 
 // bulkCallers is the group of a fair queue that has all large requests.
@@ -59,91 +59,63 @@ func CallerOf(from *wire.Origin, token string, size int) fair.Caller {
 }
 
 func (p *proposals) unappliedBytes() int {
-	if len(p.pending) == 0 { // logged also counts what Raft has refused
+	if p.places.count(proposed) == 0 { // logged also counts what Raft has refused
 		return 0
 	}
 	return int(p.logged - p.settled)
 }
 
-// batch has the commands that are proposed next.
-type batch struct {
-	calls []*call
-	bytes int
-}
-
-func (b *batch) add(c *call) { b.calls, b.bytes = append(b.calls, c), b.bytes+len(c.Req.Command) }
-
-// take removes the first calls, and returns them.
-func (b *batch) take(count int) []*call {
-	taken, rest := b.calls[:count], b.calls[count:]
-	*b = batch{}
-	for _, c := range rest {
-		b.add(c)
-	}
-	for _, c := range taken {
-		notesOf(c).admitted = false
-	}
-	return taken
-}
-
-// hasRoom reports whether another command may join the batch. The one that uses the room up may exceed it.
+// hasRoom reports whether another write may join the batch. The write that uses the room up may exceed it. Writes that
+// are being weighed keep their room, and so do late ones with a reservation.
 func (p *proposals) hasRoom() bool {
-	b, g := &p.s.n.cfg.Bounds, &p.s.gate
-	return p.unappliedBytes()+p.reserved.bytes+p.batch.bytes+g.weighingBytes < b.UnappliedBytes &&
-		len(p.pending)+len(p.reserved.until)+len(p.batch.calls)+g.weighing < b.UnappliedEntries
+	b, in := &p.s.n.cfg.Bounds, &p.places
+	return p.unappliedBytes()+p.reserved.bytes+in.bytes(batched)+in.bytes(weighing) < b.UnappliedBytes &&
+		in.count(proposed)+len(p.reserved.until)+in.count(batched)+in.count(weighing) < b.UnappliedEntries
 }
 
 // due reports whether there are commands to propose.
-func (p *proposals) due() bool { return len(p.queue) > 0 || len(p.batch.calls) > 0 || p.backlogMoves() }
-
-// backlogMoves reports whether commands can leave the backlog. A server that no longer leads sends them all on.
-func (p *proposals) backlogMoves() bool {
-	return p.backlog.Len() > 0 && (p.hasRoom() || !p.s.leads())
+func (p *proposals) due() bool {
+	return p.places.count(queued) > 0 || p.places.count(batched) > 0 || p.backlogMoves()
 }
 
-// admit empties the queue into the next batch, or into the backlog if there is no room. The leader's own commands
+// backlogMoves reports whether writes can leave the backlog. A server that no longer leads forwards them all.
+func (p *proposals) backlogMoves() bool {
+	return p.places.count(backlogged) > 0 && (p.hasRoom() || !p.s.leads())
+}
+
+// assignRoom moves the queued writes into the batch, or into the backlog if there is no room. The leader's own commands
 // always get into the batch: they keep their order, and the cluster depends on them.
-func (p *proposals) admit() {
-	var refused []*call
-	for _, c := range p.queue {
-		notesOf(c).admitted = true
-		if p.reserved.remove(reservationOf(c)) || c.Term != 0 || p.backlog.Len() == 0 && p.hasRoom() {
-			p.batch.add(c)
+func (p *proposals) assignRoom() {
+	var shed []*write
+	for w := p.places.first(queued); w != nil; w = p.places.first(queued) {
+		if p.reserved.remove(reservationOf(w.call)) || w.Term != 0 || p.places.count(backlogged) == 0 && p.hasRoom() {
+			p.settle(w, waitIn(batched))
 			continue
 		}
-		size := len(c.Req.Command)
-		p.backlog.Push(CallerOf(&c.Req.Origin, c.Req.Token, size), c, callBytes+size)
-		for p.backlog.Cost() > p.s.n.cfg.Bounds.QueuedBytes && p.backlog.Len() > 1 {
-			refused = append(refused, p.backlog.Shed())
+		p.settle(w, waitIn(backlogged))
+		for p.places.backlog.Cost() > p.s.n.cfg.Bounds.QueuedBytes && p.places.count(backlogged) > 1 {
+			shed = append(shed, p.places.shedBacklog())
 		}
 	}
-	clear(p.queue)
-	p.queue = p.queue[:0]
-	p.refuse(refused)
+	p.refuse(shed)
 }
 
-// takeBatch fills the next batch from the backlog, and returns it.
-func (p *proposals) takeBatch() []*call {
-	p.fillBatch()
-	return p.batch.take(len(p.batch.calls))
-}
-
+// fillBatch moves writes from the backlog into the batch, while there is room.
 func (p *proposals) fillBatch() {
-	var refused []*call
+	var expired []*write
 	for p.backlogMoves() {
-		if c := p.backlog.Pop(); p.s.n.now < c.Deadline {
-			p.batch.add(c)
+		if w := p.places.popBacklog(); p.s.n.now < w.Deadline {
+			p.settle(w, waitIn(batched))
 		} else {
-			refused = append(refused, c)
+			expired = append(expired, w)
 		}
 	}
-	p.refuse(refused)
+	p.refuse(expired)
 }
 
-func (p *proposals) refuse(calls []*call) {
-	for _, c := range calls {
-		notesOf(c).admitted = false
-		p.s.n.calls.Respond(c, tooManyWrites())
+func (p *proposals) refuse(writes []*write) {
+	for _, w := range writes {
+		p.settle(w, respond(tooManyWrites()))
 	}
 }
 

@@ -2,132 +2,126 @@ package node
 
 import (
 	"bytes"
-	"slices"
+	"cmp"
 
 	"concord/catalog"
 	"concord/wire"
 )
 
-// rehearsals try reverts and undos before they get into the log, because some must be refused there
+// rehearsals are the trial runs of reverts and undos, some of which must be refused before they get into the log
 // (catalog/DESIGN.md). They take turns from the rehearsal to the outcome. So however many come, they occupy one reader,
 // and another write waits for at most one of them.
 type rehearsals struct {
-	s       *server
-	waiting []*rehearsal
 	current *rehearsal
-	token   string // of the last one
+	token   string // of the write whose turn came last
 }
 
 type rehearsal struct {
-	call *call
-	term uint64 // in which this server took it in as the leader; 0: it only screens it for the leader
+	write *write
+	term  uint64 // write.rehearseIn when the rehearsal began
 
-	cmd       catalog.Command
-	rehearsed *catalog.Rehearsed // nil: that takes its time
+	cmd       catalog.Command    // without its client
+	rehearsed *catalog.Rehearsed // nil: the read is under way
 	settled   uint64             // proposals.settled before the rehearsal
-	index     uint64             // of its entry
 }
 
-// add takes in a call. A write that was late after its rehearsal would be late again after another one, so its next
-// attempt goes on with the result.
-func (rs *rehearsals) add(c *call, term uint64) {
-	n := rs.s.n
-	switch r := rs.current; {
-	case r != nil && r.isFor(c, term) && notesOf(r.call).late && n.now < r.call.Deadline:
-		r.call = c
-		rs.decide(r)
-	case term == 0 && rs.replaces(c):
-	case len(rs.waiting) >= n.cfg.MaxRequests:
-		n.calls.Respond(c, busy())
-	default:
-		rs.waiting = append(rs.waiting, &rehearsal{call: c, term: term})
+// rehearse decides where a revert or an undo waits for its rehearsal. A write that was late after its rehearsal would be
+// late again after another one, so its next attempt goes on with the result.
+func (p *proposals) rehearse(w *write, term uint64) decision {
+	n, r := p.s.n, p.rehearsals.current
+	w.rehearseIn = term
+	isCurrent := r != nil && r.term == term && w.repeats(r.write)
+	if isCurrent && r.write.late && n.now < r.write.Deadline {
+		r.write = w
+		return p.decideRehearsed(r)
 	}
-}
-
-// replaces gives a call the place of an earlier attempt that has no result yet, and reports whether there is one. Only
-// a follower gets here with both, because a leader holds such duplicates back.
-func (rs *rehearsals) replaces(c *call) bool {
-	for _, r := range append(slices.Clip(rs.waiting), rs.current) {
-		if r != nil && r.rehearsed == nil && r.isFor(c, 0) {
-			earlier := r.call
-			r.call = c
-			rs.s.n.calls.Respond(earlier, busy())
-			return true
+	if term == 0 { // only a follower can have two attempts of a write, because a leader holds duplicates back
+		isEarlier := func(other *write) bool { return other.rehearseIn == 0 && w.repeats(other) }
+		if earlier := p.places.find(awaitingRehearsal, isEarlier); earlier != nil {
+			return replace(earlier)
+		}
+		if isCurrent && r.rehearsed == nil {
+			earlier := r.write
+			r.write = w
+			return replace(earlier)
 		}
 	}
-	return false
+	if p.places.count(awaitingRehearsal) >= n.cfg.MaxRequests {
+		return respond(busy())
+	}
+	return waitIn(awaitingRehearsal)
 }
 
-// isFor tells whether a call is another attempt of the same write.
-func (r *rehearsal) isFor(c *call, term uint64) bool {
-	return r.term == term && c.Write.HasID() && c.Write.ID == r.call.Write.ID && c.Req.Token == r.call.Req.Token &&
-		bytes.Equal(c.Req.Command, r.call.Req.Command)
+// repeats tells whether w is another attempt of the same write.
+func (w *write) repeats(other *write) bool {
+	return w.Write.HasID() && w.Write.ID == other.Write.ID && w.Req.Token == other.Req.Token &&
+		bytes.Equal(w.Req.Command, other.Req.Command)
 }
 
-// busy tells whether the current one still has its turn.
-func (rs *rehearsals) busy() bool {
-	r, p := rs.current, rs.s.proposals
-	return r != nil && (r.rehearsed == nil || slices.Contains(p.queue, r.call) || notesOf(r.call).admitted ||
-		p.reserved.has(r.call) || p.pending[r.index].call == r.call)
+// keepsTurn tells whether the write of the current rehearsal has no outcome yet. A late write has none while its next
+// attempt is expected.
+func (rs *rehearsals) keepsTurn(reserved *reservations) bool {
+	if rs.current == nil {
+		return false
+	}
+	w := rs.current.write // if it waits for a further rehearsal, it must not block that
+	return w.stage >= rehearsing || reserved.has(w.call)
 }
 
-// next begins a rehearsal if it is time. A leader first applies the entries of earlier terms, whose sizes it lacks.
-func (rs *rehearsals) next() {
-	s := rs.s
-	for len(rs.waiting) > 0 && !rs.busy() && (!s.leads() || s.dedup.ready()) {
-		i := max(0, slices.IndexFunc(rs.waiting, func(r *rehearsal) bool { return r.call.Req.Token != rs.token }))
-		r := rs.waiting[i] // another client comes before the rest of a flood
-		rs.waiting, rs.token = slices.Delete(rs.waiting, i, i+1), r.call.Req.Token
-		if r.call.Abandoned() || s.n.now >= r.call.Deadline {
-			s.n.calls.Respond(r.call, busy())
-			continue
-		}
-		rs.begin(r)
+// rehearseNext begins a rehearsal if it is time. A leader first applies the entries of earlier terms, whose sizes it
+// lacks.
+func (p *proposals) rehearseNext() {
+	s, rs := p.s, &p.rehearsals
+	for p.places.count(awaitingRehearsal) > 0 && !rs.keepsTurn(&p.reserved) && (!s.leads() || s.dedup.ready()) {
+		ofAnotherClient := p.places.find(awaitingRehearsal, func(w *write) bool { return w.Req.Token != rs.token })
+		w := cmp.Or(ofAnotherClient, p.places.first(awaitingRehearsal)) // so that a flood delays no other client
+		rs.token = w.Req.Token
+		p.settle(w, p.beginRehearsal(w))
 	}
 }
 
-// begin finds out what the command of a call would do, with its client's permissions.
-func (rs *rehearsals) begin(r *rehearsal) {
-	s, c := rs.s, r.call
-	var err error
-	if r.cmd, err = wire.DecodeCommand(c.Req.Command); err != nil {
-		s.n.calls.Respond(c, refused(err.Error()))
-		return
+// beginRehearsal finds out what the command of a write would do, with its client's permissions.
+func (p *proposals) beginRehearsal(w *write) decision {
+	if w.Abandoned() || p.s.n.now >= w.Deadline {
+		return respond(busy())
 	}
-	q := &catalog.Rehearsal{Command: r.cmd, Origin: s.history.origin(c)}
-	if client := s.n.Client(c.Req); client != nil {
-		q.Command = &catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: r.cmd}
+	cmd, origin, err := p.asApplied(w)
+	if err != nil {
+		return respond(refused(err.Error()))
 	}
-	rs.current, r.settled = r, s.proposals.settled
-	s.reads.own(nil, q, func(t *ReadTask) {
+	r := &rehearsal{write: w, term: w.rehearseIn, cmd: cmd, settled: p.settled}
+	if guarded, is := cmd.(*catalog.Guarded); is {
+		r.cmd = guarded.Command
+	}
+	p.rehearsals.current = r
+	p.s.reads.own(nil, &catalog.Rehearsal{Command: cmd, Origin: origin}, func(t *ReadTask) {
+		// A later attempt may have replaced w meanwhile, so the result is for r.write.
 		if t.Response.Code != wire.OK {
-			rs.current = nil
-			s.n.calls.Respond(r.call, t.Response)
+			p.rehearsals.current = nil
+			p.settle(r.write, respond(t.Response))
 			return
 		}
 		r.rehearsed = t.Response.Answer.Value.(*catalog.Rehearsed)
-		rs.decide(r)
+		p.resume(r.write, p.decideRehearsed(r))
 	})
+	return waitIn(rehearsing)
 }
 
-// decide responds to a rehearsed call, or lets it go on.
-func (rs *rehearsals) decide(r *rehearsal) {
+func (p *proposals) decideRehearsed(r *rehearsal) decision {
 	if undo, is := r.cmd.(*catalog.Undo); is {
-		rs.decideUndo(r, undo)
-	} else {
-		rs.decideRevert(r)
+		return p.decideUndo(r, undo)
 	}
+	return p.decideRevert(r)
 }
 
-// logged returns the command of a call as the log gets it at an index, and what was rehearsed for it, if anything.
-func (rs *rehearsals) logged(c *call, index uint64) ([]byte, *catalog.Rehearsed) {
-	r := rs.current
-	if r == nil || r.call != c || r.rehearsed == nil {
-		return c.Req.Command, nil
+// finalCommand sets the command as the log gets it, and the result of its rehearsal if it had one.
+func (p *proposals) finalCommand(w *write) decision {
+	w.command, w.rehearsed = w.Req.Command, nil
+	if r := p.rehearsals.current; r != nil && r.write == w && r.rehearsed != nil {
+		w.rehearsed = r.rehearsed
+		if revert, is := r.cmd.(*catalog.RevertKeys); is {
+			w.command = p.loggedRevert(r, *revert)
+		}
 	}
-	r.index = index
-	if revert, is := r.cmd.(*catalog.RevertKeys); is {
-		return rs.loggedRevert(r, *revert), r.rehearsed
-	}
-	return c.Req.Command, r.rehearsed
+	return pass()
 }

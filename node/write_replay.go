@@ -6,9 +6,21 @@ import (
 	"concord/wire"
 )
 
-// replay answers a write that has a receipt.
-func (d *dedup) replay(c *call, r *wire.Receipt) {
-	n, key, foreign := d.s.n, c.Write.Key, r.Owner != ownerOf(c)
+// takesRepeated responds to a write that is not new, or may not be. It reports false if the write may begin.
+func (s *server) takesRepeated(c *call) bool {
+	switch receipt, refusal := s.dedup.lookUp(c, s.levels.Gate); {
+	case receipt != nil:
+		s.respondFromReceipt(c, receipt)
+	case refusal != nil:
+		s.n.calls.Respond(c, refusal)
+	default:
+		return false
+	}
+	return true
+}
+
+func (s *server) respondFromReceipt(c *call, r *wire.Receipt) {
+	n, key, foreign := s.n, c.Write.Key, r.Owner != ownerOf(c)
 	switch {
 	case (key == nil) != (r.Key == nil) || key == nil && foreign:
 		n.calls.Respond(c, otherToken())
@@ -23,15 +35,15 @@ func (d *dedup) replay(c *call, r *wire.Receipt) {
 	case foreign && c.Req.Command == nil: // the command has to prove the permission
 		n.calls.Respond(c, notSeen())
 	default:
-		d.replayChecked(c, r, foreign)
+		s.respondIfPermitted(c, r, foreign)
 	}
 }
 
-// replayChecked gives a client as much of the first result as it may see now. A recorded request is then worthless once
-// its token is revoked. Clients without a token share their keys, so the first request may have had the default token
-// of another agent.
-func (d *dedup) replayChecked(c *call, r *wire.Receipt, foreign bool) {
-	n := d.s.n
+// respondIfPermitted gives a client as much of the first result as it may see now. A recorded request is then worthless
+// once its token is revoked. Clients without a token share their keys, so the first request may have had the default
+// token of another agent.
+func (s *server) respondIfPermitted(c *call, r *wire.Receipt, foreign bool) {
+	n := s.n
 	q := &catalog.Replay{Client: n.Client(c.Req), Time: n.wallTime(), Result: r.Result}
 	if c.Req.Command != nil {
 		var err error
@@ -40,7 +52,7 @@ func (d *dedup) replayChecked(c *call, r *wire.Receipt, foreign bool) {
 			return
 		}
 	}
-	d.s.reads.own(nil, q, func(t *ReadTask) {
+	s.reads.own(nil, q, func(t *ReadTask) {
 		if t.Response.Code != wire.OK {
 			n.calls.Respond(c, forward.Unknown(t.Response.Err))
 			return

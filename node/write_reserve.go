@@ -27,15 +27,15 @@ type reservation struct {
 
 func reservationOf(c *call) reservation { return reservation{c.Write.ID, len(c.Req.Command)} }
 
-// refuseLate responds to a call that is late, and keeps its turn. It reports whether it did.
-func (p *proposals) refuseLate(c *call) bool {
+// notLate lets the forwarder refuse a write that is late, and keeps the write's turn.
+func (p *proposals) notLate(w *write) decision {
 	n := p.s.n
-	if !n.calls.RefuseLate(c) {
-		return false
+	if !n.calls.RefuseLate(w.call) {
+		return pass()
 	}
-	notesOf(c).late = true
-	p.reserved.add(n.now, c)
-	return true
+	w.late = true
+	p.reserved.add(n.now, w.call)
+	return decision{to: outside}
 }
 
 // has reports whether the turn of a late call is still kept.

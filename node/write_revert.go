@@ -16,20 +16,27 @@ func isRevert(c *call) bool {
 	return c.Req.Command != nil && catalog.IsRevert(wire.CommandKind(c.Req.Command))
 }
 
+// rehearseRevert lets a revert wait for its rehearsal.
+func (p *proposals) rehearseRevert(w *write) decision {
+	if !isRevert(w.call) {
+		return pass()
+	}
+	return p.rehearse(w, p.s.term)
+}
+
 // screens takes a revert that is on its way to a leader of an earlier release, which would apply it unchecked.
-func (rs *rehearsals) screens(c *call) bool {
-	s := rs.s
-	if !isRevert(c) || notesOf(c).screened ||
-		max(s.levels.LevelOf(string(s.leader)), s.levels.Stored()) >= catalog.SinceAllowance {
+func (p *proposals) screens(c *call) bool {
+	if !isRevert(c) || writeOf(c).screened || p.s.levelOf(p.s.leader) >= catalog.SinceAllowance {
 		return false
 	}
-	rs.add(c, 0)
+	w := writeOf(c)
+	p.settle(w, p.rehearse(w, 0))
 	return true
 }
 
-// decideRevert refuses a rehearsed revert, or lets it go on.
-func (rs *rehearsals) decideRevert(r *rehearsal) {
-	s, c, result := rs.s, r.call, &r.rehearsed.Result
+// decideRevert refuses a rehearsed revert, forwards it, or lets it pass.
+func (p *proposals) decideRevert(r *rehearsal) decision {
+	s, result := p.s, &r.rehearsed.Result
 	cmd, _ := r.cmd.(*catalog.RevertKeys)
 	var out *catalog.Reverted
 	if result.Record != nil {
@@ -41,32 +48,32 @@ func (rs *rehearsals) decideRevert(r *rehearsal) {
 		if s.levels.Stored() < catalog.SinceAllowance {
 			resp.Err += ". Before that, upgrade all servers and " + runFinish(s.n.cfg.Datacenter)
 		}
-		s.n.calls.Respond(c, resp)
+		return respond(resp)
 	case r.term == 0 || !s.leadsIn(r.term):
-		if notesOf(c).screened = true; !s.proposals.refuseLate(c) {
-			s.proposals.reserved.remove(reservationOf(c))
-			s.n.calls.Route(c)
+		r.write.screened = true
+		if d := p.notLate(r.write); !d.passes() {
+			return d
 		}
-	case out == nil: // the client may not
-		s.n.calls.Respond(c, outcome(result))
+		p.reserved.remove(reservationOf(r.write.call))
+		return reroute()
+	case out == nil: // the client lacks the permission
+		return respond(outcome(result))
 	case r.rehearsed.Exceeds && cmd.Force && !s.levels.Permits(catalog.SinceAllowance): // it would erase the history
-		s.n.calls.Respond(c, s.levels.refusal(catalog.SinceAllowance))
-	default:
-		if out.Error != nil { // the cause may be gone when it is applied, and nobody has weighed it
-			r.rehearsed.Spare = 0
-		}
-		s.proposals.queue = append(s.proposals.queue, c)
+		return respond(s.levels.refusal(catalog.SinceAllowance))
+	case out.Error != nil: // the cause may be gone when the revert is applied, and its size is then unknown
+		r.rehearsed.Spare = 0
 	}
+	return pass()
 }
 
 // loggedRevert returns a revert as the log gets it.
 //
 // Writes since the rehearsal may have enlarged a revert. If they could exceed its allowance, it gets the condition that
 // none of its keys has changed, which servers of all releases check.
-func (rs *rehearsals) loggedRevert(r *rehearsal, cmd catalog.RevertKeys) []byte {
-	grown := rowsPerByte * (rs.s.proposals.logged - r.settled)
-	cmd.Force = cmd.Force && rs.s.levels.Permits(catalog.SinceAllowance)
-	if (grown > r.rehearsed.Spare || !rs.s.leadsIn(r.term)) && !cmd.Force && cmd.UnchangedSince == 0 {
+func (p *proposals) loggedRevert(r *rehearsal, cmd catalog.RevertKeys) []byte {
+	grown := rowsPerByte * (p.logged - r.settled)
+	cmd.Force = cmd.Force && p.s.levels.Permits(catalog.SinceAllowance)
+	if (grown > r.rehearsed.Spare || !p.s.leadsIn(r.term)) && !cmd.Force && cmd.UnchangedSince == 0 {
 		cmd.UnchangedSince = r.rehearsed.Seen
 	}
 	if cmd.Force && grown > r.rehearsed.Spare {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
@@ -13,14 +14,15 @@ import (
 
 // spaceGate keeps the commands out of the log for which the disks of a quorum have no room.
 type spaceGate struct {
-	s *server
-	// So many commands of so many bytes are being weighed. They keep their room in the next batch.
-	weighing, weighingBytes int
-	// held are the commands that wait for the servers to reclaim space.
-	held      []*call
-	heldBytes int
+	space   *disks.Space
+	members func() disks.Members
+	history *historyKeeper
 	// slow has the weights that took so long that their write may be late. Its next attempt would be late again.
 	slow map[reservation]slowWeight
+}
+
+func newSpaceGate(space *disks.Space, members func() disks.Members, history *historyKeeper) spaceGate {
+	return spaceGate{space: space, members: members, history: history, slow: map[reservation]slowWeight{}}
 }
 
 type slowWeight struct {
@@ -32,35 +34,41 @@ type slowWeight struct {
 // entryCost is about what any entry takes besides its data: its origin, its receipt, and indexes.
 const entryCost = 512
 
-// admits reports whether a command may be proposed now, and then enters its cost into the ledger. Otherwise the gate
-// responds to the call, or queues it again later. rehearsed may be nil.
-func (g *spaceGate) admits(c *call, rehearsed *catalog.Rehearsed) bool {
-	k, noted, size := &g.s.space, notesOf(c), int64(len(c.Req.Command))
-	usual := 3*size + entryCost // for the log, the state and the history
-	isUpkeep := c.Term != 0 && c.Req.Task == 0 && noted.onBehalf == nil && (usual <= disks.SmallCost || !isReplication(c))
-	if isUpkeep || k.IsAmple(usual) {
-		k.Charge(usual)
-		return true
+// fitsDisks lets a write pass if the disks have room for it, and then enters its cost into the ledger.
+func (p *proposals) fitsDisks(w *write) decision {
+	g, now := &p.gate, p.s.n.now
+	if g.chargeUnweighed(w) {
+		return pass()
 	}
-	if noted.weight == nil {
-		if noted.weight = g.knownWeight(c, rehearsed); noted.weight == nil {
-			g.weigh(c)
-			return false
+	if w.weight == nil {
+		if w.weight = g.knownWeight(w); w.weight == nil {
+			return p.weigh(w)
 		}
 	}
 	switch {
-	case g.lacking(c) <= 0:
-		k.Charge(g.cost(c))
-		noted.weight, noted.heldAt = nil, 0 // after an election the call may come here again
+	case g.lacking(w) <= 0:
+		g.space.Charge(g.cost(w))
+		w.weight, w.lacksSince = nil, 0 // after an election the write may come here again
+		return pass()
+	case w.weight.Denial != nil:
+		return respond(outcome(w.weight.Denial))
+	case w.rehearsed != nil, g.isHopeless(w, now): // a rehearsed write would lose its turn while it waits
+		return respond(g.refusal(w))
+	case p.places.bytes(awaitingSpace)+callBytes*p.places.count(awaitingSpace) > p.s.n.cfg.Bounds.QueuedBytes:
+		return respond(tooManyWrites())
+	}
+	return g.awaitSpace(w, now)
+}
+
+// chargeUnweighed enters the usual cost of a write into the ledger, and reports whether that is enough. It is while the
+// disks have ample room, and for the leader's upkeep.
+func (g *spaceGate) chargeUnweighed(w *write) bool {
+	usual := 3*int64(len(w.Req.Command)) + entryCost // for the log, the state and the history
+	isUpkeep := w.Term != 0 && w.Req.Task == 0 && w.onBehalf == nil &&
+		(usual <= disks.SmallCost || !isReplication(w.call))
+	if isUpkeep || g.space.IsAmple(usual) {
+		g.space.Charge(usual)
 		return true
-	case noted.weight.Denial != nil:
-		g.s.n.calls.Respond(c, outcome(noted.weight.Denial))
-	case rehearsed != nil, g.isHopeless(c): // a rehearsal would lose its turn while it waits
-		g.refuse(c)
-	case g.heldBytes > g.s.n.cfg.Bounds.QueuedBytes:
-		g.s.n.calls.Respond(c, tooManyWrites())
-	default:
-		g.hold(c)
 	}
 	return false
 }
@@ -76,118 +84,107 @@ func isReplication(c *call) bool {
 }
 
 // knownWeight returns the weight of a command that needs no Weighing, and else nil.
-func (g *spaceGate) knownWeight(c *call, rehearsed *catalog.Rehearsed) *catalog.Weight {
-	if rehearsed != nil {
-		return &rehearsed.Weight
+func (g *spaceGate) knownWeight(w *write) *catalog.Weight {
+	if w.rehearsed != nil {
+		return &w.rehearsed.Weight
 	}
-	if wire.IsRestore(c.Req.Command) {
-		if step, err := wire.DecodeRestore(c.Req.Command); err == nil && step.Step == wire.RestoreChunk {
+	if wire.IsRestore(w.Req.Command) {
+		if step, err := wire.DecodeRestore(w.Req.Command); err == nil && step.Step == wire.RestoreChunk {
 			return &catalog.Weight{Growth: catalog.Adds, Written: uint64(len(step.Data))}
 		}
 		return &catalog.Weight{Growth: catalog.Frees} // each other step drops one of the two states
 	}
-	if slow := g.slow[reservationOf(c)]; slow.token == c.Req.Token {
+	if slow := g.slow[reservationOf(w.call)]; slow.token == w.Req.Token {
 		return slow.weight
 	}
 	return nil
 }
 
-// weigh finds out what a command would do, with its client's permissions, and puts it into the next batch.
-func (g *spaceGate) weigh(c *call) {
-	s, size, begun := g.s, len(c.Req.Command), g.s.n.now
-	cmd, err := wire.DecodeCommand(c.Req.Command)
+// weigh finds out what a write would add to the disks, with its client's permissions. The write then joins the batch.
+func (p *proposals) weigh(w *write) decision {
+	n, begun := p.s.n, p.s.n.now
+	cmd, origin, err := p.asApplied(w)
 	if err != nil {
-		s.n.calls.Respond(c, refused(err.Error()))
-		return
+		return respond(refused(err.Error()))
 	}
-	if client := s.n.Client(c.Req); client != nil {
-		cmd = &catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: cmd}
-	}
-	g.weighing, g.weighingBytes = g.weighing+1, g.weighingBytes+size
-	s.reads.own(nil, &catalog.Weighing{Command: cmd, Origin: s.history.origin(c)}, func(t *ReadTask) {
-		g.weighing, g.weighingBytes = g.weighing-1, g.weighingBytes-size
-		if t.Response.Code != wire.OK {
-			s.n.calls.Respond(c, t.Response)
-			return
+	return p.awaitQuery(weighing, &catalog.Weighing{Command: cmd, Origin: origin}, func(result any) decision {
+		w.weight = result.(*catalog.Weight)
+		if w.Req.Trusted { // the servers' own work: logins, certificates, peering and replication
+			w.weight.Growth = max(w.weight.Growth, catalog.Essential)
 		}
-		w := t.Response.Answer.Value.(*catalog.Weight)
-		if c.Req.Trusted { // the servers' own work: logins, certificates, peering and replication
-			w.Growth = max(w.Growth, catalog.Essential)
+		if n.now-begun > forward.MaxTransit/4 && w.Write.HasID() {
+			p.gate.slow[reservationOf(w.call)] = slowWeight{w.weight, w.Req.Token, n.now + 2*disks.SpacePatience}
 		}
-		if s.n.now-begun > forward.MaxTransit/4 && c.Write.HasID() {
-			g.slow[reservationOf(c)] = slowWeight{w, c.Req.Token, s.n.now + 2*disks.SpacePatience}
-		}
-		notesOf(c).weight = w
-		s.proposals.batch.add(c)
+		return waitIn(batched)
 	})
 }
 
-// cost is what a weighed command takes on each disk. The history may have been limited since it was weighed.
-func (g *spaceGate) cost(c *call) int64 {
-	w := notesOf(c).weight
-	return int64(len(c.Req.Command)) + entryCost + int64(w.Written+min(w.Recorded, g.s.history.keyBytes))
+// cost is what a weighed write takes on each disk. The history may have been limited since the write was weighed.
+func (g *spaceGate) cost(w *write) int64 {
+	return int64(len(w.Req.Command)) + entryCost + int64(w.weight.Written+min(w.weight.Recorded, g.history.keyBytes))
 }
 
-// lacking is how many more bytes the disks need for a weighed command.
-func (g *spaceGate) lacking(c *call) int64 {
-	return g.s.space.Lacking(g.s.members(), notesOf(c).weight.Growth, g.cost(c))
+// lacking is how many more bytes the disks need for a weighed write.
+func (g *spaceGate) lacking(w *write) int64 {
+	return g.space.Lacking(g.members(), w.weight.Growth, g.cost(w))
 }
 
-// isHopeless tells whether the servers have reclaimed what they can for a command that does not fit.
-func (g *spaceGate) isHopeless(c *call) bool {
-	noted := notesOf(c)
-	return g.s.space.IsRefusing() && noted.weight.Growth == catalog.Adds ||
-		noted.heldAt != 0 && g.s.n.now-noted.heldAt >= disks.SpacePatience
+// isHopeless tells whether the servers have reclaimed what they can for a write that does not fit.
+func (g *spaceGate) isHopeless(w *write, now time.Duration) bool {
+	return g.space.IsRefusing() && w.weight.Growth == catalog.Adds ||
+		w.lacksSince != 0 && now-w.lacksSince >= disks.SpacePatience
 }
 
-func (g *spaceGate) hold(c *call) {
-	if noted := notesOf(c); noted.heldAt == 0 {
-		noted.heldAt = g.s.n.now
-	}
-	g.held, g.heldBytes = append(g.held, c), g.heldBytes+callBytes+len(c.Req.Command)
-	g.s.space.OnHeld(g.s.n.now)
+// awaitSpace lets a write wait until the next call of reviewAwaitingSpace, which it schedules.
+func (g *spaceGate) awaitSpace(w *write, now time.Duration) decision {
+	w.lacksSince = cmp.Or(w.lacksSince, now)
+	g.space.OnHeld(now)
+	return waitIn(awaitingSpace)
 }
 
-func (g *spaceGate) waitsFor(d time.Duration) bool {
-	return len(g.held) > 0 && g.s.n.now-notesOf(g.held[0]).heldAt >= d
+// awaitsSpaceFor tells whether the first write in the stage awaitingSpace has lacked room for at least some time.
+func (p *proposals) awaitsSpaceFor(d time.Duration) bool {
+	w := p.places.first(awaitingSpace)
+	return w != nil && p.s.n.now-w.lacksSince >= d
 }
 
-// release queues the held commands again that now fit, or that wait in vain.
-func (g *spaceGate) release() {
-	s, held, taken := g.s, g.held, int64(0)
-	maps.DeleteFunc(g.slow, func(_ reservation, w slowWeight) bool { return w.until <= s.n.now })
-	g.held, g.heldBytes = nil, 0
-	for _, c := range held {
+// reviewAwaitingSpace queues the writes in the stage awaitingSpace that now fit, and refuses those that wait in vain.
+// A server that no longer leads queues them all, for the next leader.
+func (p *proposals) reviewAwaitingSpace() {
+	g, now, taken := &p.gate, p.s.n.now, int64(0)
+	maps.DeleteFunc(g.slow, func(_ reservation, w slowWeight) bool { return w.until <= now })
+	for _, w := range p.places.take(awaitingSpace, p.places.count(awaitingSpace)) {
+		d := waitIn(queued)
 		switch {
-		case !s.leads():
-			notesOf(c).weight, notesOf(c).heldAt = nil, 0
-			s.proposals.queue = append(s.proposals.queue, c)
-		case g.lacking(c)+taken <= 0:
-			taken += g.cost(c)
-			s.proposals.queue = append(s.proposals.queue, c)
-		case g.isHopeless(c): // in the queue it would be late, and its next attempt would wait anew
-			s.carryOut(s.space.RefuseGrowth(s.members()))
-			g.refuse(c)
+		case !p.s.leads():
+			w.weight, w.lacksSince = nil, 0
+		case g.lacking(w)+taken <= 0:
+			taken += g.cost(w)
+		case g.isHopeless(w, now): // in the queue the write would be late, and its next attempt would wait anew
+			p.s.carryOut(g.space.RefuseGrowth(g.members()))
+			d = respond(g.refusal(w))
 		default:
-			g.hold(c)
+			d = g.awaitSpace(w, now)
 		}
+		p.settle(w, d)
 	}
 }
 
-func (g *spaceGate) refuse(c *call) {
+// refusal is the response to a weighed write that does not fit.
+func (g *spaceGate) refusal(w *write) *wire.Response {
 	what := "so writes that add data are refused: " + disks.SpaceRemedy
-	switch w := notesOf(c).weight; {
-	case w.Growth != catalog.Adds && g.s.space.Room(g.s.members(), catalog.Frees, 0) < entryCost:
+	switch weight := w.weight; {
+	case weight.Growth != catalog.Adds && g.space.Room(g.members(), catalog.Frees, 0) < entryCost:
 		what = "and have no room even for a deletion: remove other programs' files, or enlarge the disks"
-	case w.Growth == catalog.Frees && w.Recorded > disks.SmallCost:
+	case weight.Growth == catalog.Frees && weight.Recorded > disks.SmallCost:
 		what = "and the history would copy what this write deletes: delete less at once, or lower its MaxBytes. Or " +
 			disks.SpaceRemedy
-	case w.Growth != catalog.Adds:
+	case weight.Growth != catalog.Adds:
 		what = "and their reserve is used up: " + disks.SpaceRemedy
 	}
-	text := fmt.Sprintf("the servers' disks are full, %s, to free at least %d MiB on each", what, max(0, g.lacking(c))>>20+1)
-	if g.s.history.on && g.s.levels.Stored() < catalog.SinceHistoryLimit {
+	text := fmt.Sprintf("the servers' disks are full, %s, to free at least %d MiB on each", what, max(0, g.lacking(w))>>20+1)
+	if g.history.on && g.history.levels.Stored() < catalog.SinceHistoryLimit {
 		text += ". The history keeps deleted values, and gives way only after 'operator upgrade finish'"
 	}
-	g.s.n.calls.Respond(c, &wire.Response{Code: wire.Overloaded, Reason: wire.ReasonDisksFull, Err: text})
+	return &wire.Response{Code: wire.Overloaded, Reason: wire.ReasonDisksFull, Err: text}
 }

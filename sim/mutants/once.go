@@ -9,7 +9,7 @@ var exactlyOnce = []Mutant{
 	{Name: "running-write-not-found", What: "the leader proposes a write again that waits to be committed",
 		File: "node/forward/duplicate.go", Old: "first != nil:", New: "first != nil && first.Write.Key != nil:"},
 	{Name: "earlier-terms-not-applied", What: "a new leader takes writes before it has the receipts of earlier terms",
-		File: "node/write_once.go", Old: "return d.s.leadsIn(d.term)", New: "return d.s.leads()"},
+		File: "node/write_once.go", Old: "leadsIn: s.leadsIn,", New: "leadsIn: func(uint64) bool { return s.leads() },"},
 	{Name: "receipts-lost-in-restart", What: "a server that starts again has no receipts",
 		File: "node/machine/receipts.go", Old: "loadReceipts(&recent, st, tableRecent, nil), ", New: ""},
 	{Name: "earlier-attempt-forgotten", What: "a client hears that its write failed, although an earlier attempt was applied",

@@ -2,8 +2,8 @@ package mutants
 
 var overload = []Mutant{
 	{Name: "first-come-first-served", What: "a bystander's write waits at the leader behind all writes of the floods",
-		File: "node/write_queue.go", Preset: "overload",
-		Old: "Push(CallerOf(&c.Req.Origin, c.Req.Token, size),", New: `Push(CallerOf(&wire.Origin{}, "", 0),`},
+		File: "node/write_places.go", Preset: "overload",
+		Old: "Push(CallerOf(&w.Req.Origin, w.Req.Token, w.size),", New: `Push(CallerOf(&wire.Origin{}, "", 0),`},
 	{Name: "admission-ignores-addresses", What: "a bystander's write waits at its agent behind all writes of a flood",
 		File: "api/admission/request.go", Preset: "overload", Old: "c.Agent, c.Address,", New: `c.Agent, "",`},
 	{Name: "release-wakes-nobody", What: "a freed slot stays empty until another write arrives, or a lease ends",
@@ -14,7 +14,7 @@ var overload = []Mutant{
 		File: "node/write_queue.go", Preset: "overload", Old: "< b.UnappliedBytes", New: "< 1<<30"},
 	{Name: "backlog-unbounded", What: "a leader queues all writes that it gets",
 		File: "node/write_queue.go", Preset: "overload",
-		Old: "p.backlog.Cost() > p.s.n.cfg.Bounds.QueuedBytes &&", New: "false &&",
+		Old: "p.places.backlog.Cost() > p.s.n.cfg.Bounds.QueuedBytes &&", New: "false &&",
 		Also:   &Mutant{File: "node/write_queue.go", Old: "return n.server == nil ||", New: "return true ||"},
 		Missed: "the agents' budgets seldom let the backlog fill; TestAFullQueueRefusesTheFlooder in node finds it"},
 	{Name: "straggler-takes-all", What: "a follower takes entries however far behind its applier is",
@@ -32,7 +32,7 @@ var overload = []Mutant{
 		Old: "	if isPrompt(req.Procedure) {\n		return Prompt",
 		New: "	if isPrompt(req.Procedure) {\n		return Bulk"},
 	{Name: "late-write-queues-again", What: "a relayed write that became late in the backlog loses its turn, each time",
-		File: "node/write_reserve.go", Preset: "overload", Old: "	p.reserved.add(n.now, c)\n", New: ""},
+		File: "node/write_reserve.go", Preset: "overload", Old: "	p.reserved.add(n.now, w.call)\n", New: ""},
 	{Name: "small-writes-bar-large-ones", What: "large writes are not taken while small ones fill the backlog",
 		File: "node/write_queue.go", Preset: "overload", Old: "backlog.CostOf(bulkCallers)", New: "backlog.Cost()"},
 	{Name: "writes-behind-reads", What: "the reads that a write or a renewal needs wait behind those of clients",
