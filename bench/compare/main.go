@@ -49,6 +49,7 @@ Options:
 // subcommands are chosen by the first argument, and get the others.
 var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"bare":  serveBare,
+	"costs": func(ctx context.Context, args []string) error { return scale.Costs(ctx, args, os.Stdout, os.Stderr) },
 	"scale": func(ctx context.Context, args []string) error { return scale.Main(ctx, args, os.Stdout, os.Stderr) },
 }
 

@@ -240,12 +240,16 @@ func (r *run) profile(ctx context.Context, leader *cluster.Process) error {
 	if r.opts.Profile == "" {
 		return nil
 	}
+	return saveProfile(ctx, leader, r.opts.Duration, r.opts.Profile)
+}
+
+func saveProfile(ctx context.Context, server *cluster.Process, d time.Duration, file string) error {
 	var profile []byte
-	path := fmt.Sprint("/debug/pprof/profile?seconds=", max(1, int(r.opts.Duration.Seconds())))
-	if err := leader.Call(ctx, "GET", path, nil, &profile); err != nil {
+	path := fmt.Sprint("/debug/pprof/profile?seconds=", max(1, int(d.Seconds())))
+	if err := server.Call(ctx, "GET", path, nil, &profile); err != nil {
 		return err
 	}
-	return os.WriteFile(r.opts.Profile, profile, 0o644)
+	return os.WriteFile(file, profile, 0o644)
 }
 
 func (r *run) noteCost(from, to sample) {
