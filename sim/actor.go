@@ -35,6 +35,8 @@ func (w *simulation) makeActors() {
 	switch {
 	case w.run.Upgrade.From != "":
 		all = upgradeWorkloads
+	case w.run.Fleet.Size > 0:
+		all = fleetWorkloads
 	case w.run.Upkeep:
 		all = upkeepWorkloads
 	case w.run.Ailing:

@@ -215,6 +215,7 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 	}
 	c.checkOnce(cmd, data, e.Index)
 	c.w.bulletin.committed(e.Index, cmd)
+	c.w.fleet.committed(cmd)
 	if v, ok := writtenValue(cmd); ok {
 		c.placed[v] = e.Index
 		c.verify("datacenter", c.datacenter.Written(c.w.Datacenter, c.w.datacenterOf(v)))
@@ -340,5 +341,9 @@ func (c *checkers) beliefs() {
 	c.findSilentHolders()
 	c.checkCatalog()
 	c.wanBeliefs()
-	c.w.After(500*ms, "beliefs", -1, c.beliefs)
+	pause := 500 * ms
+	if c.w.fleet != nil { // a look costs the square of the members
+		pause = 10 * second
+	}
+	c.w.After(pause, "beliefs", -1, c.beliefs)
 }

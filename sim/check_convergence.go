@@ -74,7 +74,7 @@ func (w *World) stuck() string {
 			return s
 		}
 	}
-	if w.Options.Ailing { // its agents send no coordinates
+	if w.Options.Ailing || w.fleet != nil { // their agents send no coordinates
 		return ""
 	}
 	return w.coordinatesStuck()

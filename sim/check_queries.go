@@ -16,7 +16,7 @@ func (w *World) checkedQueries() (some []catalog.Query) {
 	if w.Options.Upkeep && w == w.worlds[0] {
 		return all
 	}
-	if len(w.Options.Floods) > 0 || w.Options.Bulk > 0 { // their lists of keys have megabytes
+	if len(w.Options.Floods) > 0 || w.Options.Bulk > 0 || w.Options.Fleet.Size > 0 { // their lists are long
 		return nil
 	}
 	r := prng.New(w.Options.Seed).Fork("queries/" + w.Options.Preset)

@@ -55,7 +55,7 @@ func allFaultKinds() []faultKind {
 	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
 		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds,
 		turnoverFaultKinds, wallFaultKinds, startFaultKinds,
-		refusalFaultKinds, ailmentKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds)
+		refusalFaultKinds, ailmentKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds, outageKinds)
 }
 
 func kindOf(name string) *faultKind {

@@ -82,6 +82,7 @@ type Host struct {
 	smallWrites, largeWrites writeBudget // for floods and bystanders
 
 	loop    *eventLoop    // nil: inputs take no time
+	work    work          // of all its lives
 	wake    time.Duration // of the tick that is scheduled
 	held    []func()      // inputs that came while paused
 	queued  []func()      // inputs that a slow host has not worked on yet
@@ -188,6 +189,9 @@ func (h *Host) config() node.Config {
 	}
 	if o.Upkeep {
 		h.configureUpkeep(&c)
+	}
+	if h.w.fleet != nil {
+		h.configureFleet(&c)
 	}
 	if o.RaftMultiplier > 0 {
 		c.Raft, c.RequestTimeout = node.RaftTiming(o.RaftMultiplier), node.DefaultRPCTimeout

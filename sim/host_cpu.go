@@ -8,8 +8,8 @@ import (
 	"concord/raft"
 )
 
-// eventLoop is the loop of node/runner on a processor with the costs of Options.CPU. Inputs wait in a mailbox for each
-// priority. A turn handles them as node.Priority says, fires the timers, and only then drains the node.
+// eventLoop is the loop of node/runner on a processor with the costs of Options.CPU, or of a fleet. Inputs wait in a
+// mailbox for each priority. A turn handles them as node.Priority says, fires the timers, and only then drains the node.
 type eventLoop struct {
 	h         *Host
 	mailboxes [node.Priorities][]waitingInput
@@ -17,6 +17,8 @@ type eventLoop struct {
 	working   bool                 // a turn is under way
 	paused    func()               // goes on with it, if a pause of the host has interrupted it
 	sent      int                  // bytes whose sending has not taken its time yet
+	owed      time.Duration        // for the work of a fleet since then
+	unread    []*unread            // in the order in which they go on
 }
 
 type waitingInput struct {
@@ -26,7 +28,7 @@ type waitingInput struct {
 
 // newEventLoop returns nil if inputs take no time.
 func newEventLoop(h *Host) *eventLoop {
-	if h.w.Options.CPU == (CPU{}) {
+	if h.w.Options.CPU == (CPU{}) && (h.w.fleet == nil || !h.server) {
 		return nil
 	}
 	return &eventLoop{h: h}
@@ -50,8 +52,9 @@ func (l *eventLoop) wake() {
 
 // spend goes on after a time, and after the time for what was sent since the last call.
 func (l *eventLoop) spend(d time.Duration, then func()) {
-	d += perKiB(l.h.w.Options.CPU.InputKiB, l.sent)
-	l.working, l.sent = true, 0
+	d += perKiB(l.h.w.Options.CPU.InputKiB, l.sent) + l.owed
+	l.working, l.sent, l.owed = true, 0, 0
+	l.h.work.loop += d
 	l.h.later(d, "cpu", func() {
 		if l.h.state == hostPaused {
 			l.paused = then
@@ -75,6 +78,7 @@ func (l *eventLoop) begin(p node.Priority) {
 		l.begin(p + 1)
 	default:
 		l.taken[p] = cmp.Or(l.taken[p], len(l.mailboxes[p]))
+		l.readOn()
 		l.next(p, l.h.w.Now()+node.LongestTurn)
 	}
 }
@@ -89,7 +93,10 @@ func (l *eventLoop) next(p node.Priority, until time.Duration) {
 	l.mailboxes[p][0], l.mailboxes[p] = waitingInput{}, l.mailboxes[p][1:]
 	l.taken[p]--
 	l.spend(in.cost, func() {
-		l.h.handle(in.f)
+		if l.h.handle(in.f); l.owed > 0 {
+			l.spend(0, func() { l.next(p, until) })
+			return
+		}
 		l.next(p, until)
 	})
 }
@@ -104,7 +111,7 @@ func (l *eventLoop) endTurn() {
 	})
 	h.w.overload.checkQueues(h)
 	l.working = false
-	waiting := l.sent > 0 || h.node.NextDeadline() <= h.Now()
+	waiting := l.sent > 0 || l.owed > 0 || h.node.NextDeadline() <= h.Now()
 	for p := range node.Priorities {
 		waiting = waiting || l.takes(p)
 	}
@@ -130,6 +137,8 @@ func (h *Host) applying(entries []raft.Entry) (d time.Duration) {
 	if o := h.w.overload; o != nil && o.straggler == h && o.floods() {
 		d *= stragglerFactor
 	}
+	d += h.scaled(applyCost * commandsIn(entries))
+	h.work.applier += d
 	return d
 }
 

@@ -148,6 +148,7 @@ func (h *Host) Persist(t node.PersistTask) {
 	h.w.checks.persisting(h, &t)
 	d.marked.issued(h, &t)
 	h.w.overload.persisting(t.Entries)
+	h.chargeEntries(t.Entries)
 	if len(t.Entries) > 0 {
 		truncates := t.Entries[0].Index <= d.issued.last()
 		d.issued.write(t.Entries)

@@ -43,13 +43,19 @@ func (h *Host) deliver(from *Host, e transport.Envelope) {
 
 func (h *Host) receive(e transport.Envelope) {
 	h.w.Trace.Bytes(e.Payload)
-	h.inputOf(node.PriorityOf(&e), len(e.Payload), func() {
+	take := func() {
 		h.w.tracer.deliver(e.Payload)
 		if h.refusesUnknown(&e) {
 			return
 		}
 		h.skipCopy(&e)
 		h.receivesRequest(&e)
+		h.chargeMessage(&e)
 		h.onMessage(e)
-	})
+	}
+	if h.w.fleet != nil && h.server && h.state != hostDown && e.Class == transport.RPC {
+		h.loop.read(&e, take)
+		return
+	}
+	h.inputOf(node.PriorityOf(&e), len(e.Payload), take)
 }

@@ -12,6 +12,7 @@ import (
 // is on this machine.
 func (h *Host) Read(t node.ReadTask) {
 	finish := h.prepareRead(&t)
+	h.charge(readCost)
 	if h.w.overload == nil || t.To.Token != 0 {
 		h.later(h.readTime(), "read", finish)
 		return

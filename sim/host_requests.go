@@ -79,6 +79,7 @@ func (h *Host) quick(token uint64, req *wire.Request) {
 // Tell answers the requests that waited for a change.
 func (h *Host) Tell(told []node.Told) {
 	for _, t := range told {
+		h.charge(readCost)
 		h.answerRead(t.To, h.w.past.entry(t.Response.Applied))
 		h.w.checkAge(h, t.Response, h.w.Now())
 		h.noteDoubtful(t.Response)

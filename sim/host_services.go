@@ -16,7 +16,8 @@ import (
 // only those of services.
 func (h *Host) Agent(t node.AgentTask) {
 	if t.MembersChanged {
-		return // nobody follows them here
+		h.w.fleet.tellSize(h)
+		return // nobody else follows them here
 	}
 	h.later(h.disk.delay(), "definitions", func() {
 		for _, op := range t.Persist {

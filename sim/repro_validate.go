@@ -74,7 +74,7 @@ func (o Options) validate() error {
 			"change these, or remove it"))
 	}
 	err := errors.Join(errors.Join(errs...), o.validateFaults(), o.validateRules(), o.validateUpgrade(),
-		o.validateFloods())
+		o.validateFloods(), o.validateFleet())
 	for _, servers := range []int{o.Servers, r.Servers} {
 		if err == nil && servers > 0 {
 			err = o.validateQuorums(servers)
@@ -206,6 +206,9 @@ func (o Options) requirements() []requirement {
 		{namesOf(ailmentKinds), "ailing", o.Ailing},
 		{namesOf(ailmentKinds), "3 servers in each datacenter", o.Servers >= 3 && (!remote || o.Remote.Servers >= 3)},
 		{namesOf(tokenFaultKinds), "tokens", o.Tokens},
+		{"clients watchers bulk foreign tokens history", "fleet off", o.Fleet.Size == 0},
+		{namesOf(outageKinds), "fleet", o.Fleet.Size > 0},
+		{"fleet.outage_ns", "a total-outage or a leader-outage", o.hasFault("total-outage", "leader-outage")},
 		{"keys think_ns operations", "clients", clients},
 		{"quiet stranded_leader", "liveness_ns", o.Liveness > 0},
 		{"stranded_leader", "4 servers", o.Servers >= 4},

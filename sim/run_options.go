@@ -39,6 +39,8 @@ type Options struct {
 	Floods []Flood `json:"floods,omitempty"`
 	// Straggler makes the applier of one follower too slow to keep up with the floods.
 	Straggler bool `json:"straggler,omitempty"`
+	// Fleet replaces the workloads with client agents that keep the servers busy, before and after an outage.
+	Fleet Fleet `json:"fleet,omitzero"`
 	// Liveness is how long a connected majority must make progress while the other faults stay; 0: no such phase.
 	Liveness time.Duration `json:"liveness_ns,omitempty"`
 	// Quiet leaves that phase to the checks of progress, and each host to one kind of operation. Otherwise one kind may
@@ -165,6 +167,16 @@ type Flood struct {
 	Writers int `json:"writers,omitempty"`
 	// Every is the mean time between writes that wait for no other: an open loop.
 	Every time.Duration `json:"every_ns,omitempty"`
+}
+
+// Fleet is a scale model of a large datacenter. Each client agent stands for many, and costs the servers as much as they.
+type Fleet struct {
+	// Size is how many client agents there are in the datacenter.
+	Size int `json:"size,omitempty"`
+	// LoadPercent is the share of its time for which the busiest loop or applier works before the outage.
+	LoadPercent int `json:"load_percent,omitempty"`
+	// Outage is how long the faults total-outage and leader-outage last.
+	Outage time.Duration `json:"outage_ns,omitempty"`
 }
 
 // Upgrade describes the release that the servers have at first. Only the workloads that expect refusals run.

@@ -74,7 +74,6 @@ func overloaded(seed uint64) Options {
 	o.Duration, o.RaftMultiplier = r.Duration(8*second, 12*second), 1
 	o.History, o.HistoryByDefault = false, r.Chance(1, 2) // the model of the past reads all keys after each write
 	o.FlushBytes, o.ChunkBytes, o.TrailingLogs = 1<<20, 64<<10, 1000
-	const µs = time.Microsecond
 	o.CPU = CPU{Input: r.Duration(50*µs, 150*µs), InputKiB: r.Duration(50*µs, 150*µs),
 		Entry: r.Duration(3*ms, 5*ms), EntryKiB: r.Duration(600*µs, 1200*µs)}
 	for range 1 + r.IntN(3) {

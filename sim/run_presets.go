@@ -32,6 +32,7 @@ var presets = map[string]func(seed uint64) Options{
 	"ailing":   ailing,
 	"upgrade":  upgrading,
 	"overload": overloaded,
+	"fleet":    largeFleet,
 	"upkeep":   upkeep,
 	"lists":    followingLists,
 }
@@ -65,6 +66,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	ailing   one server at a time is half alive, and reads, ages and the failure tolerance must stay true
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
+//	fleet    thousands of client agents keep the servers busy, which must carry them again after an outage
 //	upkeep   records of all kinds change, work is refused, and leaders and agents must complete it in time
 //	lists    client agents follow lists by their changes, through restores, upgrades and changed permissions
 func Preset(name string, seed uint64) (Options, error) {

@@ -40,6 +40,7 @@ type World struct {
 	foreign        *foreignPool // nil: there are none of Consul's agents
 	upgrade        *upgrade     // nil: all agents have this release
 	overload       *overload    // nil: there are no floods
+	fleet          *fleet       // nil: the run lacks Options.Fleet
 	tokenHosts     []*tokenHost
 	bulletin       *bulletin // nil: this is a secondary, or the run lacks Options.Ailing
 	wiretap        wiretap
@@ -98,6 +99,8 @@ type Stats struct {
 	// Coverage counts events by name: faults, transitions of roles and membership, fault points that fired, and kinds
 	// of lines that the nodes logged.
 	Coverage map[string]int
+	// Tried has a sentence for each outage from which a fleet has recovered.
+	Tried []string
 	// Raft and Swim count what the judges of the two protocols have seen.
 	Raft, Swim spec.Tally
 	// Situations counts the moments at which a broken rule of safety would do harm. An unjudged run counts none.

@@ -15,7 +15,7 @@ import (
 // presetsByCost is ordered by the CPU time of the first two seeds, which ranges from 0.2 to 6 s. It only orders: a
 // preset that it lacks comes first.
 var presetsByCost = strings.Fields(`procedures starts turnover swarm lite upgrade survivor locks ailing usurper lists late
-	damage disks calm restore clusters liveness overload foreign real torture wan scale tokens upkeep`)
+	damage disks calm restore clusters liveness overload foreign real torture wan scale tokens upkeep fleet`)
 
 // swarmSeeds is how many a round has of swarm, because each of them lacks half of the faults. Other presets get one.
 const swarmSeeds = 8

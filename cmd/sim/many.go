@@ -56,6 +56,7 @@ func (t *tally) add(r sim.Report) {
 		}
 	}
 	t.hashes = append(t.hashes, hashLine(&r))
+	printTried(&r)
 	if r.Failure != nil {
 		if len(t.failed) == 0 {
 			close(t.failing)

@@ -43,6 +43,7 @@ func runOne(f flags, o sim.Options) sim.Report {
 	fmt.Print(o.Variant().Summary(""), r.Exercised(""))
 	fmt.Printf("seed %d: trace %s, %d events, %v simulated in %v (%.0fx), %d writes, %d reads, %d unknown\n", o.Seed, r.Hash, r.Stats.Events,
 		r.Stats.Simulated.Truncate(time.Millisecond), took.Truncate(time.Millisecond), r.Stats.Simulated.Seconds()/took.Seconds(), r.Stats.Writes, r.Stats.Reads, r.Stats.Unknown)
+	printTried(&r)
 	printJudged(r.Stats.Raft.Steps, r.Stats.Swim.Steps)
 	if f.coverage {
 		printCoverage(r.Stats.Coverage)
@@ -54,6 +55,12 @@ func runOne(f flags, o sim.Options) sim.Report {
 		fmt.Println(r.Err())
 	}
 	return r
+}
+
+func printTried(r *sim.Report) {
+	for _, line := range r.Stats.Tried {
+		fmt.Printf("seed %d: %s\n", r.Options.Seed, line)
+	}
 }
 
 func printJudged(raftSteps, swimSteps int) {

@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"errors"
+	"time"
+
+	"concord/internal/prng"
+	"concord/node"
+)
+
+// fleetScale is how many client agents each one of the preset stands for at the most. With more, a single request would take a
+// noticeable part of the product's timeouts.
+const fleetScale = 1000
+
+// largeFleet is the preset in which servers that a fleet keeps busy have an outage. Any eight seeds in a row have each
+// length, for all servers and for the leader. Seed 1 is small, for the first tier.
+func largeFleet(seed uint64) Options {
+	r := prng.New(seed).Fork("options/fleet")
+	o := base("fleet", seed, r)
+	o.RaftMultiplier, o.Network.TCP = node.DefaultRaftMultiplier, true
+	o.History, o.HistoryByDefault = false, false
+	o.Servers, o.Clients, o.Watchers = 3, 0, 0
+	o.FlushBytes, o.ChunkBytes, o.TrailingLogs = 1<<20, 64<<10, 1000
+	o.Fleet = Fleet{Size: pick(r, 20_000, 40_000, 60_000, 60_000), LoadPercent: pick(r, 60, 70, 80, 80),
+		Outage: []time.Duration{10 * second, 30 * second, 2 * second, 90 * second}[seed%4]}
+	if o.Agents = max(40, o.Fleet.Size/fleetScale); seed == 1 {
+		o.Agents, o.Fleet.Size, o.Fleet.LoadPercent = 40, 60_000, 70
+	}
+	o.Schedule = []Fault{{At: fleetWarmUp, Kind: outageKinds[seed/4%2].name}}
+	o.Duration, o.Settle = fleetWarmUp+o.Fleet.Outage+second, o.Fleet.timeToCatchUp()+2*time.Minute
+	return o
+}
+
+// validateFleet reports what is wrong with a fleet, if there is one.
+func (o Options) validateFleet() error {
+	f := o.Fleet
+	if f == (Fleet{}) {
+		return nil
+	}
+	errs := []error{within("fleet.size", f.Size, max(1, o.Agents), 1<<20), within("fleet.load_percent", f.LoadPercent, 1, 99),
+		within("fleet.outage_ns", f.Outage, 0, time.Hour)}
+	if o.Agents < fleetWatchers {
+		errs = append(errs, errors.New("options.fleet needs 10 agents, which watch one service: add some, or remove it"))
+	}
+	if o.CPU != (CPU{}) || o.Clusters || o.Restores || o.Ailing || o.Procedures || o.Starts || o.Turnover || o.Lists ||
+		o.Liveness > 0 || o.Remote.Servers > 0 || o.Upgrade.From != "" {
+		errs = append(errs, errors.New("options.fleet cannot be combined with cpu, clusters, restores, ailing, procedures, "+
+			"starts, turnover, lists, liveness_ns, remote or upgrade: remove one"))
+	}
+	return errors.Join(errs...)
+}
