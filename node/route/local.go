@@ -130,9 +130,11 @@ func (l *Local) PickAmong(now time.Duration, able func(transport.Addr) bool) tra
 func (l *Local) Failed(a transport.Addr) {
 	if i := slices.Index(l.order, a); len(l.order) > 1 && (i == 0 || i > 0 && l.mixed) {
 		l.order = append(slices.Delete(l.order, i, i+1), a)
-		l.order = append(l.where(false), l.where(true)...)
+		l.putLostLast()
 	}
 }
+
+func (l *Local) putLostLast() { l.order = append(l.where(false), l.where(true)...) }
 
 func (l *Local) where(lost bool) []transport.Addr {
 	return slices.DeleteFunc(slices.Clone(l.order), func(a transport.Addr) bool { return l.lost[a] != lost })
@@ -148,8 +150,13 @@ func (l *Local) Lost(a transport.Addr) {
 // IsLost tells whether the connection to a server has failed, and no response has come since.
 func (l *Local) IsLost(a transport.Addr) bool { return l.lost[a] }
 
-// Responded notes that the link to a server works.
-func (l *Local) Responded(a transport.Addr) { delete(l.lost, a) }
+// Responded notes that the link to a server works. The server then goes before those whose links are lost.
+func (l *Local) Responded(a transport.Addr) {
+	if l.lost[a] {
+		delete(l.lost, a)
+		l.putLostLast()
+	}
+}
 
 // Probes returns the lost links to test now, because a server with a working link has failed.
 func (l *Local) Probes(now time.Duration, failed transport.Addr) []transport.Addr {

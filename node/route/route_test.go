@@ -63,3 +63,19 @@ func TestPickAmongReleases(t *testing.T) {
 	r.Failed(0, mixed[2].Addr)
 	require.Equal(t, mixed[1].Addr, r.Pick(0, "dc2", func(string) time.Duration { return 0 }, newer))
 }
+
+// On a lossy link, the only server in reach misses a probe now and then. All links then count as lost, and requests
+// must not go on trying the dead ones once that server has responded again.
+func TestAServerThatRespondsGoesBeforeLostOnes(t *testing.T) {
+	t.Parallel()
+	l := NewLocal(prng.New(1), 0)
+	l.Update(0, servers)
+	for _, s := range l.All() {
+		l.Lost(s)
+	}
+	alive := l.Pick(0)
+	l.Failed(alive)
+	require.NotEqual(t, alive, l.Pick(0))
+	l.Responded(alive)
+	require.Equal(t, alive, l.Pick(0))
+}
