@@ -2,7 +2,6 @@ package node
 
 import (
 	"net/netip"
-	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -111,11 +110,7 @@ func TestNoAnswerInTime(t *testing.T) {
 		require.Equal(t, map[bool]time.Duration{false: n.cfg.RequestTimeout, true: n.cfg.HoldTimeout}[c.req.Once()], w.now)
 		require.Equal(t, c.code, w.lastAnswer().Code)
 		require.Contains(t, w.lastAnswer().Err, "no response from "+string(w.sent[0].To)+" in time")
-		last := len(w.sent) - 1
-		for reflect.TypeOf(w.request(last).Procedure) == reflect.TypeFor[*wire.WhoAreYou]() {
-			last--
-		}
-		require.NotEqual(t, w.sent[last].To, n.routes.remote.Pick(w.now, "dc2", n.distance, anyServer),
+		require.NotEqual(t, w.sent[0].To, n.routes.remote.Pick(w.now, "dc2", n.distance, anyServer),
 			"the other server is next")
 	}
 }

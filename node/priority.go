@@ -36,7 +36,7 @@ func PriorityOf(e *transport.Envelope) Priority {
 		return PriorityOfClass(e.Class)
 	case len(e.Payload) > forward.Bulk:
 		return Bulk
-	case isPrompt(wire.ProcedureOf(e.Payload[1:])):
+	case isPrompt(wire.ProcedureOf(e.Payload[1:])) && !wire.NamesWrites(e.Payload[1:]): // that must not overtake them
 		return Prompt
 	}
 	return Ordinary

@@ -128,6 +128,8 @@ type (
 	WhoAreYou struct {
 		Waiting []string
 		AskBack string // the ID of the sender, if that is a server with news in its Condition
+		// Writes are those that the sender has sent to this server, and asks for Reply.Writes. Earlier releases skip them.
+		Writes []WriteID
 	}
 	// SignLeaf asks for the certificate of a service (/v1/agent/connect/ca/leaf).
 	SignLeaf struct{ Signing *Signing }
@@ -256,6 +258,8 @@ type Reply struct {
 	Ages []time.Duration
 	// Conn comes with Ages. It is the server's number for the connection that the probe took.
 	Conn uint64
+	// Writes answers WhoAreYou.Writes: those among them that are still under way.
+	Writes []WriteID
 	// Condition answers WhoAreYou without Waiting. Earlier releases leave it out.
 	Condition *Condition
 	// Verifications come with the Raft configuration.
@@ -329,12 +333,14 @@ type columns struct {
 	authority   **catalog.AuthorityConfig
 	peer        **PeerRequest
 	age         *time.Duration
+	writes      *[]WriteID
 }
 
 func columnsOf(p Procedure) *columns {
 	c := &columns{id: new(string), address: new(string), set: new([]string), attempt: new(uint64), coordinate: new(*catalog.Coordinate),
 		keyring: new([]byte), event: new(*userevent.Event), proof: new(*Proof), method: new(*catalog.AuthMethod),
-		signing: new(*Signing), authority: new(*catalog.AuthorityConfig), peer: new(*PeerRequest), age: new(time.Duration)}
+		signing: new(*Signing), authority: new(*catalog.AuthorityConfig), peer: new(*PeerRequest), age: new(time.Duration),
+		writes: new([]WriteID)}
 	p.place(c)
 	return c
 }
@@ -354,7 +360,7 @@ func (p *FireEvent) place(c *columns)          { c.event = &p.Event }
 func (p *Login) place(c *columns)              { c.proof = &p.Proof }
 func (p *LoginURL) place(c *columns)           { c.proof = &p.Proof }
 func (p *TryAuthMethod) place(c *columns)      { c.method = &p.Method }
-func (p *WhoAreYou) place(c *columns)          { c.set, c.id = &p.Waiting, &p.AskBack }
+func (p *WhoAreYou) place(c *columns)          { c.set, c.id, c.writes = &p.Waiting, &p.AskBack, &p.Writes }
 func (p *SignLeaf) place(c *columns)           { c.signing = &p.Signing }
 func (p *SignAuthority) place(c *columns)      { c.signing = &p.Signing }
 func (p *ConfigureAuthority) place(c *columns) { c.authority = &p.Config }
@@ -385,6 +391,8 @@ func (c *columns) Fields(f *field.Coder) {
 	field.Optional(f, c.peer)
 	f.Rare()
 	f.Int64((*int64)(c.age))
+	f.Rare()
+	field.List(f, c.writes, codeWriteID)
 }
 
 func appendProcedure(dst []byte, p Procedure) []byte {

@@ -44,6 +44,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	c.Uint64(&r.Conn)
 	c.Rare()
 	field.List(c, &r.Verifications, field.Value)
+	c.Rare()
+	field.List(c, &r.Writes, codeWriteID)
 }
 
 func (s *Condition) Fields(c *field.Coder) {

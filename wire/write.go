@@ -15,6 +15,13 @@ import (
 // WriteID names a write in all its attempts, on every hop. The zero value: it has none.
 type WriteID [16]byte
 
+func codeWriteID(c *field.Coder, id *WriteID) {
+	encoded := string(id[:])
+	if c.String(&encoded); encoded != string(id[:]) {
+		copy(id[:], encoded)
+	}
+}
+
 // Write lets the leader apply a request once, however often it comes. node/forward/DESIGN.md describes the protocol.
 type Write struct {
 	ID WriteID

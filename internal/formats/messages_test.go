@@ -166,6 +166,7 @@ func replies() map[string]*wire.Reply {
 		"entries":     {ConfigReplication: filled(&wire.Replication{})},
 		"token":       {Token: "token"},
 		"upgrade":     {Level: 200, Upgrade: filled(&wire.Upgrade{})},
+		"writes":      {Writes: []wire.WriteID{{1, 15: 255}}},
 		"links":       {Links: []wire.PeerLink{*filled(&wire.PeerLink{})}},
 	}
 }

@@ -39,8 +39,9 @@ const (
 	MaxDrift = 10
 	// MaxAhead is how far in the future a time of this life can be.
 	MaxAhead = 10 * time.Minute
+	// MaxRoundTrip is the longest round trip that counts.
+	MaxRoundTrip = 10 * time.Second
 
-	maxRoundTrip = 10 * time.Second
 	// window is for how long Jumped compares. A slow drift does not matter: raft's MaxClockDriftPercent allows for it.
 	window = time.Second
 	// readingTime is how long reading both clocks may take. If it takes longer, this process had to wait for a
@@ -93,14 +94,14 @@ func (c *Clock) Measure(peer transport.Addr, sent, now, had time.Duration) {
 // RoundTrip is how long the way to a node and back takes at least. A single stall does not change it.
 func (c *Clock) RoundTrip(peer transport.Addr) time.Duration {
 	t := c.peers[peer].trips
-	return min(t[0], t[1], t[2], maxRoundTrip)
+	return min(t[0], t[1], t[2], MaxRoundTrip)
 }
 
 // MedianRoundTrip is the middle one of the last three round trips. A single stall does not count here either.
 func (c *Clock) MedianRoundTrip(peer transport.Addr) time.Duration {
 	t := c.peers[peer].trips
 	slices.Sort(t[:])
-	return min(t[1], maxRoundTrip)
+	return min(t[1], MaxRoundTrip)
 }
 
 // Forget is for a node that may have started again.

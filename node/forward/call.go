@@ -84,7 +84,7 @@ type times struct {
 	asked     time.Duration // when its client began to wait
 	arrived   time.Duration // by Elapsed
 	startBy   time.Duration // by Elapsed: when it is too late to begin with a relayed write; 0: never
-	notBefore time.Duration // when a write that arrived after a pause of this machine may leave; 0: at once
+	notBefore time.Duration // when a write may leave, after a pause of this machine or long queues; 0: at once
 	holdUntil time.Duration // when it stops waiting for a leader
 	confirmed time.Duration // up to when a blocking stale read has missed no commit; at first, when it arrived
 }
@@ -95,12 +95,12 @@ type attempt struct {
 	target  transport.Addr
 	sent    time.Duration
 	arrived time.Duration // see source.arrivalOf; 0: unknown
-	overdue time.Duration // when to stop trusting that the response will come; 0: never
+	overdue time.Duration // when to look after it next; 0: never
 	bytes   int           // of the command, which may still be in transit
 	bulk    int           // its part of Forwarder.BulkBytes
-	probes  int           // of the target, which are under way
-	heard   time.Duration // when the target last responded to one
-	asRead  bool          // see Forwarder.relaysAsRead
+	watch   watch
+	lost    bool // it has ended, or its target does not have it
+	asRead  bool // see Forwarder.relaysAsRead
 }
 
 // retries is what the earlier attempts of a call have shown.
@@ -108,6 +108,9 @@ type retries struct {
 	// unknownOutcome says why an earlier attempt may have been applied. It is empty if none can have been.
 	unknownOutcome string
 	overdue        []uint64         // the attempts that were given up, whose responses are still accepted
+	lost           int              // how many attempts were repeated because their targets did not have them
+	queued         time.Duration    // how long the last late attempt had queued, unless a pause has followed
+	waitedAtRelay  bool             // a target has refused an attempt as late after it had that for long
 	outdated       []transport.Addr // the targets that could not read it
 	unreached      []transport.Addr // the targets that a dispensable call could not connect to
 	remote         int              // how many attempts the servers of another datacenter did not take
@@ -115,6 +118,7 @@ type retries struct {
 	old            *oldResponse     // the first response that was too old; nil: none was
 	parkedIn       string           // wire.Response.Parked
 	idOnly         bool             // the next attempt may leave out a long command
+	delayed        bool             // it was held after a pause of this machine
 	wasLate        bool             // a target has refused an attempt as late
 	leaderless     bool             // the last target that was not the leader knew none
 }

@@ -46,22 +46,25 @@ type Forwarder struct {
 	pause     pause
 	lastID    uint64     // of an attempt
 	writeIDs  *prng.Rand // draws the IDs of writes
+	jitter    *prng.Rand
 
 	timers  tick.Queue[*Call]
 	tokens  map[uint64]*Call // the calls that a caller on this machine can cancel
 	held    heldCalls
 	wakeAt  time.Duration // when to route the held calls again, even if no leader has appeared
 	sent    map[uint64]*Call
-	bytes   int                       // of the commands of the sent calls
-	bulk    int                       // see BulkBytes
-	checkAt time.Duration             // when to look for overdue attempts
-	doubts  tick.Queue[uint64]        // when to check the release of an attempt's target
-	earlier map[uint64]earlierAttempt // attempts that were given up
-	running map[wire.WriteID]*Call    // the writes that this leader works on, in this term
-	seeking bool                      // see seekServer
+	writes  map[wire.WriteID]*Call     // the writes among them, each with its latest call
+	bytes   int                        // of the commands of the sent calls
+	bulk    int                        // see BulkBytes
+	checkAt time.Duration              // when to look for overdue attempts
+	doubts  tick.Queue[uint64]         // when to check the release of an attempt's target
+	earlier map[uint64]*earlierAttempt // attempts that were given up
+	running map[wire.WriteID]*Call     // the writes that this leader works on, in this term
+	seeking bool                       // see seekServer
 
 	parking  parking
 	liveness liveness
+	contacts map[transport.Addr]*contact
 	detour   detour
 	waiting  waitingReads
 	standIn  standIn
@@ -71,10 +74,11 @@ type Forwarder struct {
 // before a restart never matches a new one.
 func New(cfg Config, host Host, rng *prng.Rand) *Forwarder {
 	return &Forwarder{Config: cfg, host: host, lastID: rng.Uint64(), writeIDs: rng.Fork("writes"),
+		jitter: rng.Fork("jitter"), writes: map[wire.WriteID]*Call{}, contacts: map[transport.Addr]*contact{},
 		tokens: map[uint64]*Call{}, wakeAt: tick.Never, sent: map[uint64]*Call{}, checkAt: tick.Never,
-		earlier: map[uint64]earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
+		earlier: map[uint64]*earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
 		waiting:  newWaitingReads(),
-		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]bool{}}}
+		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]time.Duration{}}}
 }
 
 // Advance sets the monotonic clock and the wall clock for the inputs that follow.
@@ -165,6 +169,9 @@ func (f *Forwarder) leave(c *Call) {
 	case sent, probing:
 		delete(f.sent, c.attempt.id)
 		f.bytes, f.bulk = f.bytes-c.attempt.bytes, f.bulk-c.attempt.bulk
+		if f.writes[c.Write.ID] == c {
+			delete(f.writes, c.Write.ID)
+		}
 	case held:
 		f.held.remove(c)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/node/clock"
+	"concord/transport"
 	"concord/wire"
 )
 
@@ -27,6 +28,8 @@ func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
 	left, trip := MaxTransit, f.allowedRoundTrip(c)
 	if req.Write = c.Write; f.Age(c) > 0 {
 		req.Write.Age = f.Age(c) + f.host.Clock.RoundTrip(target)
+	} else if r.waitedAtRelay && c.Write.HasID() { // see allowedRoundTrip
+		req.Write.Age = min(f.elapsed()-c.times.arrived, clock.MaxRoundTrip)
 	}
 	if r.idOnly = r.idOnly && c.Write.HasID() && len(req.Command) >= longCommand; r.idOnly {
 		req.Command = nil
@@ -54,14 +57,19 @@ func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
 // round trip only once its client has waited as long, so the write of an impatient client still expires soon. A write
 // without an ID does not show a relay how long that was.
 func (f *Forwarder) allowedRoundTrip(c *Call) time.Duration {
-	trip := f.host.Clock.RoundTrip(c.attempt.target)
 	if !c.Write.HasID() {
+		return f.host.Clock.RoundTrip(c.attempt.target)
+	}
+	return min(f.usualRoundTrip(c.attempt.target), max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
+}
+
+// usualRoundTrip is the shortest recent one, except on a congested link. Most round trips there exceed the shortest by
+// more than MaxTransit allows.
+func (f *Forwarder) usualRoundTrip(server transport.Addr) time.Duration {
+	if trip := f.host.Clock.RoundTrip(server); trip <= MaxTransit {
 		return trip
 	}
-	if trip > MaxTransit { // on a congested link, most round trips exceed the shortest by more than MaxTransit allows
-		trip = f.host.Clock.MedianRoundTrip(c.attempt.target)
-	}
-	return min(trip, max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
+	return f.host.Clock.MedianRoundTrip(server)
 }
 
 // queueBytes is how many bytes of commands must be under way to form a queue: about one packet.
@@ -104,19 +112,20 @@ func (f *Forwarder) OnResume() { f.pause = pause{ended: f.elapsed(), settled: f.
 
 // RefuseOrDelay takes a call that must not go on now, and reports whether it did. It refuses a late one. After a pause,
 // it holds a write until it is clear that its client is still there. It does so only once for each write, because an
-// overloaded machine pauses all the time.
+// overloaded machine pauses all the time. It also holds a write for the pause of noteQueueing.
 func (f *Forwarder) RefuseOrDelay(c *Call) bool {
 	if f.RefuseLate(c) {
 		return true
 	}
-	if c.times.notBefore == 0 && f.now < f.pause.settled && c.Origin.Token != 0 && c.Req.Once() {
-		c.times.notBefore = f.now + retryInterval
+	t := &c.times
+	if !c.retries.delayed && f.now >= t.notBefore && f.now < f.pause.settled && c.Origin.Token != 0 && c.Req.Once() {
+		c.retries.delayed, t.notBefore = true, f.now+retryInterval
 		f.renewHold(c)
 	}
-	if f.now >= c.times.notBefore {
+	if f.now >= t.notBefore {
 		return false
 	}
-	f.holdBriefly(c)
+	f.holdUntil(c, t.notBefore)
 	return true
 }
 
@@ -167,10 +176,27 @@ func (f *Forwarder) resendLate(c *Call, resp *wire.Response) {
 		return
 	}
 	c.retries.wasLate = true
-	if f.now-c.attempt.sent > maxConnect {
-		f.prolongHold(c, f.HoldTimeout)
-	}
+	f.noteQueueing(c, &c.attempt, resp)
 	f.route(c)
+}
+
+// noteQueueing takes the refusal of an attempt that may have been late because it has queued. The next attempt follows
+// at once: the leader may keep its turn, and it is allowed a longer round trip. If that one fares no better, the write
+// pauses, or the servers would do nothing but refuse. The pause grows with the square of the time in the queue. So it
+// is short after a stall of one link, and a crowd waits at its agents until the queues are short enough.
+func (f *Forwarder) noteQueueing(c *Call, a *attempt, resp *wire.Response) {
+	r, t, took := &c.retries, &c.times, f.now-a.sent
+	if c.relayed || took <= AttemptTimeout {
+		return
+	}
+	if a.bytes <= Bulk {
+		r.waitedAtRelay = r.waitedAtRelay || resp.Took > AttemptTimeout
+		if r.queued, took = took, min(took, r.queued); took > 0 {
+			longest := took * (took / time.Millisecond) / 1000
+			r.queued, t.notBefore = 0, min(f.now+f.jitter.Duration(0, longest), c.Deadline-took)
+		}
+	}
+	f.prolongHold(c, max(0, t.notBefore-f.now)+f.HoldTimeout)
 }
 
 // failUnreachable fails a write whose late attempts have found no path to another datacenter, or no leader there, for

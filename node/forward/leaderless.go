@@ -74,7 +74,7 @@ func (f *Forwarder) checkPolls() {
 func (f *Forwarder) pollServers() {
 	for _, server := range f.host.Local.All() {
 		if server != f.Addr {
-			f.probeLiveness(livenessProbe{server: server})
+			f.probeLiveness(livenessProbe{server: server}, maxConnect)
 		}
 	}
 }

@@ -155,8 +155,10 @@ func (f *Forwarder) hold(c *Call) {
 
 // holdBriefly holds a call, and routes it again after a pause even if no leader has appeared. Its duplicates wait as
 // long. If they woke it at once, a leader that refuses proposals during a transfer would try them without a pause.
-func (f *Forwarder) holdBriefly(c *Call) {
-	wakeAt := min(f.wakeAt, f.now+retryInterval)
+func (f *Forwarder) holdBriefly(c *Call) { f.holdUntil(c, f.now+retryInterval) }
+
+func (f *Forwarder) holdUntil(c *Call, at time.Duration) {
+	wakeAt := min(f.wakeAt, at)
 	f.hold(c)
 	f.wakeAt = wakeAt
 }

@@ -22,11 +22,11 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 		f.dropID(c)
 		return
 	}
-	c.Trail.End("route", f.now)
+	if c.Trail.End("route", f.now); f.resume(c, target) {
+		return
+	}
 	f.lastID++
 	c.attempt = attempt{id: f.lastID, target: target, sent: f.now}
-	f.sent[c.attempt.id] = c
-	f.enter(c, sent, c.Deadline)
 
 	req := *c.Req
 	req.ID, req.Hops = c.attempt.id, c.Req.Hops+1
@@ -41,7 +41,7 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	if len(req.Command) > Bulk && !f.crosses(&req) {
 		c.attempt.bulk = len(req.Command)
 	}
-	f.bytes, f.bulk = f.bytes+c.attempt.bytes, f.bulk+c.attempt.bulk
+	f.await(c)
 	f.expectResponse(c)
 	f.doubtLevel(c)
 	req.Read = f.forwardedRead(c)
@@ -50,6 +50,15 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	}
 	f.host.Agent.Send(target, req, f.isDetour(target, &req))
 	f.askConnection(c)
+}
+
+// await makes a call wait for the response to its attempt.
+func (f *Forwarder) await(c *Call) {
+	if f.sent[c.attempt.id] = c; c.Write.HasID() {
+		f.writes[c.Write.ID] = c
+	}
+	f.bytes, f.bulk = f.bytes+c.attempt.bytes, f.bulk+c.attempt.bulk
+	f.enter(c, sent, c.Deadline)
 }
 
 // forwardedRead returns a copy of a read for the next hop. Only the first server that a client agent asks returns a

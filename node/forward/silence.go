@@ -16,9 +16,9 @@ import (
 // liveness says when servers were last heard.
 type liveness struct {
 	watches tick.Queue[*Call]
-	local   time.Duration            // a server of this datacenter
-	remote  map[string]time.Duration // a server of each other datacenter; only servers have these
-	probing map[livenessProbe]bool   // the probes under way
+	local   time.Duration                   // a server of this datacenter
+	remote  map[string]time.Duration        // a server of each other datacenter; only servers have these
+	probing map[livenessProbe]time.Duration // when the probes under way were sent
 
 	polls           tick.Queue[*Call] // see leaderless.go
 	led, leaderless time.Duration     // when a probe last found a server with a leader, and one without
@@ -46,6 +46,7 @@ const checksPerSilence = 4
 
 // hear notes a response, also one that no call waits for.
 func (f *Forwarder) hear(from transport.Addr) {
+	f.contactOf(from).hear(f.now)
 	if !f.isServer() || f.host.Local.Has(from) {
 		f.liveness.local = f.now
 	} else if dc := f.host.Remote.DatacenterOf(from); dc != "" {
@@ -134,21 +135,25 @@ func (f *Forwarder) silentTooLong(c *Call) bool {
 	for _, server := range servers {
 		// At first only the call's own target is probed, so that a slow cluster gets few new connections.
 		if (server == c.attempt.target || !first) && server != f.Addr {
-			f.probeLiveness(livenessProbe{server, datacenter})
+			f.probeLiveness(livenessProbe{server, datacenter}, maxConnect)
 		}
 	}
 	return false
 }
 
-// probeLiveness sends a probe, unless the same one is under way. On a detour, it passes through the server to the
-// other datacenter.
-func (f *Forwarder) probeLiveness(p livenessProbe) {
-	if f.liveness.probing[p] {
+// probeLiveness sends a probe, unless the same one has been under way for less than some time. So one probe serves all
+// calls. On a detour, it passes through the server to the other datacenter.
+func (f *Forwarder) probeLiveness(p livenessProbe, trusted time.Duration) {
+	sent := f.now
+	if at, underWay := f.liveness.probing[p]; underWay && sent < at+trusted {
 		return
 	}
-	f.liveness.probing[p] = true
+	f.liveness.probing[p] = sent
 	f.Probe(p.server, p.datacenter, func(resp *wire.Response) {
-		if delete(f.liveness.probing, p); p.datacenter == "" {
+		if f.liveness.probing[p] == sent {
+			delete(f.liveness.probing, p)
+		}
+		if p.datacenter == "" {
 			f.noteLeader(resp)
 		} else if resp.Code == wire.OK {
 			f.liveness.remote[p.datacenter] = f.now

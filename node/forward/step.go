@@ -34,8 +34,8 @@ const (
 	firstEnded              // the leader has stopped working on the attempt that it duplicates
 	response                // to its latest attempt, or to the call that Delegate has made of it
 	belated                 // a response to an attempt that was given up
-	overdue                 // the response to its attempt should have come
-	probed                  // a probe of its target has ended
+	overdue                 // the response to its attempt, or to the probe of its target, should have come
+	missed                  // its target does not have its attempt
 	peerLost                // the connection to its target has broken
 	recalled                // its target is no longer the right server for it
 	timeout                 // it may not wait in this state any longer
@@ -46,7 +46,7 @@ const (
 
 // input is what comes with an event.
 type input struct {
-	resp    *wire.Response // served, response, belated, probed
+	resp    *wire.Response // served, response, belated
 	attempt *attempt       // belated
 	doubted bool           // overdue: not by the time, but because its target may have failed
 	unsent  bool           // peerLost: the attempt never left this machine
@@ -76,12 +76,12 @@ func init() { // not in the declaration, because handlers cause further events
 			timeout: f.onNoServer, silence: f.onSilenceHere, cancel: f.onCancel,
 		},
 		sent: {
-			response: f.onResponse, belated: f.onBelated, overdue: f.onOverdue,
+			response: f.onResponse, belated: f.onBelated, overdue: f.onOverdue, missed: f.onMissed,
 			peerLost: f.onPeerLost, recalled: f.onRecalled,
 			timeout: f.onNoResponse, silence: f.onSilenceWhileSent, cancel: f.onCancel,
 		},
 		probing: {
-			response: f.onResponse, belated: f.onBelated, overdue: f.onOverdue, probed: f.onProbed,
+			response: f.onResponse, belated: f.onBelated, overdue: f.onProbed, missed: f.onMissed,
 			peerLost: f.onPeerLost, recalled: f.onRecalled,
 			timeout: f.onNoResponse, silence: f.onSilenceWhileSent, cancel: f.onCancel,
 		},
@@ -150,6 +150,7 @@ func (f *Forwarder) Wake() {
 func (f *Forwarder) OnResponse(from transport.Addr, resp *wire.Response) {
 	f.hear(from)
 	if a, ok := f.earlier[resp.ID]; ok && a.target == from {
+		a.lost = true
 		f.learnClock(&a.attempt, resp) // on a long link, all attempts are overdue until its round trip is known
 		f.step(a.call, belated, input{resp: resp, attempt: &a.attempt})
 	}
@@ -172,6 +173,9 @@ func (f *Forwarder) OnPeerLost(server transport.Addr, unsent map[uint64]bool) {
 	f.host.Remote.Lost(server)
 	if s := f.waiting.sources[server]; s != nil {
 		s.connection = connection{}
+	}
+	for _, a := range f.earlier {
+		a.lost = a.lost || a.target == server
 	}
 	for _, id := range slices.Sorted(maps.Keys(unsent)) {
 		if a, ok := f.earlier[id]; ok && f.crosses(a.call.Req) {

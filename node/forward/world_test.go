@@ -34,6 +34,7 @@ import (
 //	elect X                     all servers learn that X leads; "nobody" is allowed
 //	wake X                      X routes its held calls again
 //	cutoff X, old X             X no longer hears its leader; X is of a release without write IDs
+//	mute X                      X is of a release that confirms no write in an inquiry
 //	forget X Y                  X does not know the clock of Y
 //	cut X Y, stall X Y, mend X Y   messages from X to Y are lost, are delayed, or arrive again
 //	break X Y, fail X Y         X loses its connection to Y, with what is stalled in it; Y fails in gossip
@@ -65,6 +66,7 @@ type node struct {
 	f       *Forwarder
 	view    View
 	old     bool
+	mute    bool
 	serving []*Call
 }
 
@@ -182,6 +184,8 @@ func (n *node) run(verb string, args []string) {
 		n.f.OnCutOff(n.view.Leader)
 	case "old":
 		n.old = true
+	case "mute":
+		n.mute = true
 	case "forget":
 		n.f.host.Clock.Forget(transport.Addr(args[0]))
 	case "break":
@@ -312,6 +316,8 @@ func (w *world) nameOf(req *wire.Request, write wire.Write) string {
 		return "read"
 	case isRenewal(req):
 		return "renewal"
+	case isInquiry(req):
+		return "inquiry"
 	case !req.Once():
 		return "probe"
 	case !write.HasID():
@@ -321,6 +327,11 @@ func (w *world) nameOf(req *wire.Request, write wire.Write) string {
 		w.writes = append(w.writes, write.ID)
 	}
 	return fmt.Sprint("write #", slices.Index(w.writes, write.ID)+1)
+}
+
+func isInquiry(req *wire.Request) bool {
+	p, is := req.Procedure.(*wire.WhoAreYou)
+	return is && len(p.Writes) > 0
 }
 
 func (n *node) Send(to transport.Addr, req wire.Request, _ bool) {
@@ -343,6 +354,9 @@ func (n *node) Reply(to Origin, resp *wire.Response) {
 	if to.Token != 0 {
 		n.w.say("%s -> client %d: %s", n.name, to.Token, strings.TrimSuffix(what+": "+resp.Err, ": "))
 		return
+	}
+	if resp.Reply != nil && resp.Reply.Condition == nil {
+		what = fmt.Sprint(len(resp.Reply.Writes), " under way")
 	}
 	sent := *resp
 	sent.ID, sent.From = to.ID, ""
@@ -383,8 +397,14 @@ func (n *node) Serve(c *Call) {
 		return
 	}
 	resp := &wire.Response{KnownLeader: n.view.Leader != "" && !n.view.CutOff}
-	if c.Req.Read == nil && !n.old {
+	switch p, probe := c.Req.Procedure.(*wire.WhoAreYou); {
+	case !probe || n.old:
+	case len(p.Writes) == 0:
 		resp.Reply = &wire.Reply{Condition: &wire.Condition{}}
+	case n.mute:
+		resp.Reply = &wire.Reply{}
+	default:
+		resp.Reply = &wire.Reply{Writes: n.f.UnderWay(p.Writes)}
 	}
 	n.f.Respond(c, resp)
 }
@@ -412,7 +432,7 @@ func (w *world) requireEmpty() {
 	for _, n := range w.nodes {
 		f := n.f
 		require.Equal(w.t, never, f.NextDeadline(), n.name)
-		require.Zero(w.t, len(f.tokens)+f.held.order.Len()+len(f.sent)+len(f.earlier)+len(f.running)+len(f.liveness.probing)+
+		require.Zero(w.t, len(f.tokens)+f.held.order.Len()+len(f.sent)+len(f.writes)+len(f.earlier)+len(f.running)+len(f.liveness.probing)+
 			len(f.parking.writes)+f.bytes, "%s keeps %+v", n.name, f)
 	}
 }
