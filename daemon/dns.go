@@ -81,6 +81,7 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	if req.Read.Consistency != wire.Stale { // DNS asks so after an answer beyond max_stale, and must not get it again
 		want = want.Prefer(cfg.DNS.MaxStale)
 	}
+	want.Checked = cfg.DNS.MaxStale
 	resp, hit, _ := c.cache.Read(ctx, now, sees, req, want)
 	if req.Token = now.token; hit {
 		c.count(req, resp)

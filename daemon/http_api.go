@@ -25,8 +25,8 @@ type httpAPI struct {
 }
 
 // confirmed is an call.Confirmer. The cache gets it before the runner exists.
-func (a *Agent) confirmed(ctx context.Context, datacenter string) time.Time {
-	return a.runner.Confirmed(ctx, datacenter)
+func (a *Agent) confirmed(ctx context.Context, datacenter string, probe bool) time.Time {
+	return a.runner.Confirmed(ctx, datacenter, probe)
 }
 
 // httpConfig is the configuration of the HTTP API, with what follows from the agent's.

@@ -37,6 +37,12 @@ func (n *Node) Confirm(datacenter string, done func(time.Duration)) {
 	n.calls.Confirm(datacenter, done)
 }
 
+// Confirmed is Confirm without a probe of its own.
+func (n *Node) Confirmed(datacenter string, done func(time.Duration)) {
+	n.begin()
+	n.calls.Confirmed(datacenter, done)
+}
+
 // ageWatch has the forwarder look for a stand-in while this server's state is old, and logs the outcome.
 type ageWatch struct {
 	timer

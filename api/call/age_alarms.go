@@ -7,14 +7,15 @@ import (
 )
 
 // Confirmer returns a time up to which the agent's blocking stale reads for a datacenter have missed no commit. It
-// holds for those that began before that time. A nil Confirmer takes the silence of the servers for proof.
-type Confirmer func(ctx context.Context, datacenter string) time.Time
+// holds for those that began before that time. With probe it may ask the servers. Otherwise it tells what the agent's
+// regular probes have shown. A nil Confirmer takes the silence of the servers for proof.
+type Confirmer func(ctx context.Context, datacenter string, probe bool) time.Time
 
-func (c Confirmer) upTo(ctx context.Context, datacenter string) time.Time {
+func (c Confirmer) upTo(ctx context.Context, datacenter string, probe bool) time.Time {
 	if c == nil {
 		return time.Now()
 	}
-	return c(ctx, datacenter)
+	return c(ctx, datacenter, probe)
 }
 
 const (

@@ -21,7 +21,19 @@ const (
 
 // Freshness is what a client demands of a response from the cache, over HTTP by its header Cache-Control. MaxAge is 0
 // if any age will do. StaleIfError is by how much the response may be older if no server can be reached.
-type Freshness struct{ MaxAge, StaleIfError time.Duration }
+type Freshness struct {
+	MaxAge, StaleIfError time.Duration
+	// Checked is a bound that the client applies itself, to the age that it is told; 0: none.
+	Checked time.Duration
+}
+
+// bound is the lowest age that makes a difference to the client; 0: none does.
+func (f Freshness) bound() time.Duration {
+	if f.MaxAge == 0 || f.Checked == 0 {
+		return max(f.MaxAge, f.Checked)
+	}
+	return min(f.MaxAge, f.Checked)
+}
 
 // limit is the greatest age that the client takes during an outage.
 func (f Freshness) limit() time.Duration {
@@ -36,7 +48,8 @@ func (f Freshness) Prefer(bound time.Duration) Freshness {
 	if bound == 0 || f.MaxAge > 0 && f.MaxAge <= bound {
 		return f
 	}
-	return Freshness{MaxAge: bound, StaleIfError: f.limit() - bound}
+	f.MaxAge, f.StaleIfError = bound, f.limit()-bound
+	return f
 }
 
 // require adds a bound that also applies during an outage.
@@ -135,7 +148,7 @@ func (r *cachedRead) ends(resp *wire.Response) bool {
 // await returns the response once it ends the read, or is too old. It returns nil if the cache cannot serve the read.
 func (r *cachedRead) await(ctx context.Context, want Freshness) (_ *wire.Response, age time.Duration) {
 	for {
-		seen := r.cache.confirm(ctx, r.entry)
+		seen := r.cache.confirm(ctx, r.entry, want.bound())
 		if resp := seen.resp; resp != nil {
 			if age = time.Since(seen.current); r.ends(resp) || !want.allows(age) || ctx.Err() != nil {
 				return resp, age
@@ -156,7 +169,7 @@ func (r *cachedRead) sleep(ctx context.Context, seen entryState, maxAge time.Dur
 		if over = time.After(time.Until(r.until)); maxAge > 0 {
 			var release func()
 			ctx, release = c.alarms.watch(ctx, ageLimit{k, maxAge}, seen.current,
-				func() time.Time { return c.confirm(c.ctx, k).current })
+				func() time.Time { return c.confirm(c.ctx, k, maxAge).current })
 			defer release()
 		}
 	}
@@ -205,13 +218,22 @@ func (c *Cache) stateOf(k *cacheEntry) entryState {
 	return k.entryState
 }
 
-// confirm returns the state of a response, after finding out up to when its blocking query has missed nothing.
-func (c *Cache) confirm(ctx context.Context, k *cacheEntry) entryState {
+// confirm returns the state of a response, after finding out up to when its blocking query has missed nothing. Only a
+// reader who has used up half of a bound causes a probe, so a bound of years costs the servers as little as none.
+func (c *Cache) confirm(ctx context.Context, k *cacheEntry, bound time.Duration) entryState {
+	seen := c.confirmBy(ctx, k, false)
+	if bound > 0 && time.Since(seen.current) >= bound/2 {
+		return c.confirmBy(ctx, k, true)
+	}
+	return seen
+}
+
+func (c *Cache) confirmBy(ctx context.Context, k *cacheEntry, probe bool) entryState {
 	seen := c.stateOf(k)
 	if seen.waiting.IsZero() || time.Since(seen.current) < justConfirmed {
 		return seen
 	}
-	at := c.Confirmed.upTo(ctx, k.datacenter)
+	at := c.Confirmed.upTo(ctx, k.datacenter, probe)
 	// The query began when it reached the node, a moment after the cache sent it. A confirmation from within that
 	// moment must not make an old response look new, so the margin grows with the response's age.
 	began := seen.waiting.Add(min(time.Second, seen.waiting.Sub(seen.current)))

@@ -43,7 +43,7 @@ func (p *Pipeline) readWithin(ctx context.Context, limit staleLimit, req *wire.R
 			return do(ctx, &stale)
 		}
 		ctx, release := p.alarms.watch(ctx, ageLimit{limit.datacenter, limit.bound}, began,
-			func() time.Time { return p.cfg.Confirmed.upTo(p.ctx, limit.datacenter) })
+			func() time.Time { return p.cfg.Confirmed.upTo(p.ctx, limit.datacenter, true) })
 		defer release()
 		defer func() { interrupted = ctx.Err() != nil }()
 		return do(ctx, &stale)

@@ -47,8 +47,10 @@ func withLaggingPair(t *testing.T, cfg Config, test func(*testing.T, *laggingPai
 	synctest.Test(t, func(t *testing.T) {
 		b := &laggingPair{t: t}
 		b.index.Store(1)
-		cfg.Confirmed = func(_ context.Context, datacenter string) time.Time {
-			b.probes.Add(1)
+		cfg.Confirmed = func(_ context.Context, datacenter string, probe bool) time.Time {
+			if probe {
+				b.probes.Add(1)
+			}
 			if s := b.stopped.Load(); s != nil && s.datacenter == datacenter {
 				return s.at
 			}
@@ -218,6 +220,21 @@ func TestIdleQueriesShareTheirProbes(t *testing.T) {
 		require.EqualValues(t, 5, b.probes.Load())
 		time.Sleep(time.Minute)
 		require.EqualValues(t, 5, b.probes.Load(), "no alarm is left")
+	})
+}
+
+func TestOnlyANearBoundCausesAProbe(t *testing.T) {
+	t.Parallel()
+	withLaggingPair(t, Config{}, func(t *testing.T, b *laggingPair) {
+		b.cached("", "")
+		b.stopFollower("")
+		time.Sleep(4 * time.Second)
+		for _, control := range []string{"", "max-age=10", "max-age=315360000"} {
+			require.Equal(t, "HIT index=1 age=4 contact=4000 took=0s", b.cached("", control))
+		}
+		require.Zero(t, b.probes.Load())
+		b.cached("", "max-age=8")
+		require.EqualValues(t, 1, b.probes.Load())
 	})
 }
 

@@ -33,10 +33,11 @@ type readers struct {
 	earlier     bool          // the source is of an earlier release, which tells no age
 }
 
-// asker is a call of Confirm.
+// asker is a call of Confirm or Confirmed.
 type asker struct {
 	datacenter string
 	at         time.Duration
+	probes     bool // otherwise the regular probes are enough for it
 	done       func(time.Duration)
 }
 
@@ -45,6 +46,8 @@ const (
 	quietWait = time.Second
 	// evaluationTime is how long a server may take to find that a new blocking query has missed a change.
 	evaluationTime = 100 * time.Millisecond
+	// earlyProbe is by how much a reader may bring a regular probe forward, so that it need not report more than MaxAge.
+	earlyProbe = time.Second
 	// sweepPause is the least time between two sweeps, for each sent call.
 	sweepPause = 2 * time.Microsecond
 )
@@ -164,7 +167,7 @@ func (f *Forwarder) attend(s *source) {
 	case r.since == never || r.earlier:
 		delete(f.waiting.sources, s.addr)
 		return
-	case slices.ContainsFunc(f.waiting.askers, func(a asker) bool { return a.at > s.probed && a.concerns(s) }):
+	case slices.ContainsFunc(f.waiting.askers, func(a asker) bool { return a.hastens(s) }):
 		due = f.now
 	case r.relayed: // the probes of the first agents are answered from this one's, without a wait
 		due = s.probed + probeGap
@@ -176,6 +179,10 @@ func (f *Forwarder) attend(s *source) {
 		return
 	}
 	f.probeSource(s)
+}
+
+func (a *asker) hastens(s *source) bool {
+	return a.at > s.probed && a.concerns(s) && (a.probes || s.probeAt <= a.at+earlyProbe)
 }
 
 func (a *asker) concerns(s *source) bool {
@@ -215,7 +222,16 @@ func (f *Forwarder) confirmedUntil(of audience) time.Duration {
 // Confirm probes the servers at which stale reads for a datacenter wait, and then calls done with a time. Each such
 // read that began before that time has missed no commit up to it. Servers of earlier releases count as current.
 func (f *Forwarder) Confirm(datacenter string, done func(time.Duration)) {
-	f.waiting.askers = append(f.waiting.askers, asker{f.named(datacenter), f.now, done})
+	f.addAsker(asker{f.named(datacenter), f.now, true, done})
+}
+
+// Confirmed is Confirm without a probe of its own. In a healthy cluster, the time is at most MaxAge ago.
+func (f *Forwarder) Confirmed(datacenter string, done func(time.Duration)) {
+	f.addAsker(asker{f.named(datacenter), f.now, false, done})
+}
+
+func (f *Forwarder) addAsker(a asker) {
+	f.waiting.askers = append(f.waiting.askers, a)
 	f.sweepBy(f.now)
 }
 

@@ -20,7 +20,21 @@ func (r *Runner) StateAge() (age time.Duration, hasStandIn bool) {
 // confirmations has the last result of node.Node.Confirm for each datacenter, so that readers seldom need the loop.
 type confirmations struct {
 	mu  sync.Mutex
-	all map[string]*confirmation
+	all map[question]*confirmation
+}
+
+// question tells those readers who may cause a probe from the others, so that neither wait for the others' result.
+type question struct {
+	datacenter string
+	probe      bool
+}
+
+// ages returns the age up to which a reader does not wait, and that which a result has only during an outage.
+func (q question) ages() (recent, outage time.Duration) {
+	if q.probe {
+		return recentEnough, forward.MaxAge / 2
+	}
+	return forward.MaxAge, forward.MaxAge
 }
 
 type confirmation struct {
@@ -30,7 +44,7 @@ type confirmation struct {
 }
 
 const (
-	// confirmInterval is the least time between two questions about one datacenter.
+	// confirmInterval is the least time between two probes for readers, and between two questions during an outage.
 	confirmInterval = 400 * time.Millisecond
 	// recentEnough is the age up to which a reader does not wait. HTTP shows it as 0 seconds.
 	recentEnough = 900 * time.Millisecond
@@ -41,13 +55,15 @@ const (
 )
 
 // Confirmed returns a time up to which this agent's blocking stale reads for a datacenter have missed no commit. It
-// holds for those that began before that time. While servers are healthy, it is less than a second ago.
-func (r *Runner) Confirmed(ctx context.Context, datacenter string) time.Time {
-	k, now := r.confirmationOf(datacenter), r.now()
-	if k.pending != nil && now-k.at > recentEnough && now < k.waitUntil {
+// holds for those that began before that time. While servers are healthy, it is less than a second ago with probe, and
+// otherwise at most forward.MaxAge.
+func (r *Runner) Confirmed(ctx context.Context, datacenter string, probe bool) time.Time {
+	q := question{datacenter, probe}
+	k, now := r.confirmationOf(q), r.now()
+	if recent, _ := q.ages(); k.pending != nil && now-k.at > recent && now < k.waitUntil {
 		select {
 		case <-k.pending:
-			k = r.confirmationOf(datacenter)
+			k = r.confirmationOf(q)
 		case <-time.After(k.waitUntil - now):
 		case <-ctx.Done():
 		}
@@ -56,22 +72,27 @@ func (r *Runner) Confirmed(ctx context.Context, datacenter string) time.Time {
 }
 
 // confirmationOf returns what is known now, and asks the node again if that is due.
-func (r *Runner) confirmationOf(datacenter string) confirmation {
+func (r *Runner) confirmationOf(q question) confirmation {
 	cs, now := &r.confirmations, r.now()
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	k := cs.all[datacenter]
+	k := cs.all[q]
 	if k == nil {
 		if cs.all == nil || len(cs.all) >= maxConfirmations {
-			cs.all = map[string]*confirmation{}
+			cs.all = map[question]*confirmation{}
 		}
 		k = &confirmation{asked: -confirmInterval}
-		cs.all[datacenter] = k
+		cs.all[q] = k
 	}
-	if k.pending != nil || now < k.asked+confirmInterval {
+	recent, outage := q.ages()
+	healthy, due := k.asked-k.at < outage, k.asked+confirmInterval
+	if healthy && !q.probe && k.at != 0 {
+		due = k.at + recent
+	}
+	if k.pending != nil || now < due {
 		return *k
 	}
-	if k.asked-k.at < forward.MaxAge/2 { // otherwise there is an outage, which must delay nobody
+	if healthy { // otherwise there is an outage, which must delay nobody
 		k.waitUntil = now + confirmWait
 	}
 	k.asked, k.pending = now, make(chan struct{})
@@ -81,6 +102,10 @@ func (r *Runner) confirmationOf(datacenter string) confirmation {
 		close(k.pending)
 		k.at, k.pending = at, nil
 	}
-	r.inbox.force(event{do: func() { r.node.Confirm(datacenter, done) }})
+	ask := r.node.Confirmed
+	if q.probe {
+		ask = r.node.Confirm
+	}
+	r.inbox.force(event{do: func() { ask(q.datacenter, done) }})
 	return *k
 }

@@ -48,7 +48,7 @@ func TestShortBoundsHoldAtAServerThatIsBehind(t *testing.T) {
 			moveTo(after)
 			time.Sleep(2500 * time.Millisecond)
 			require.EqualValues(w, len(targets), told.Load())
-			old := a.Must("GET", path+"?cached", "")
+			old := a.Do(time.Second, "GET", path+"?cached", "", "Cache-Control", "max-age=4")
 			require.Contains(w, old.Body, before)
 			require.Equal(w, "2", old.Header.Get("Age"))
 			require.Contains(w, a.Do(time.Second, "GET", path+"?cached&stale", "", "Cache-Control", "max-age=2").Body, after)
@@ -81,20 +81,27 @@ func TestCachedAnswersAgeOnlyWithoutServers(t *testing.T) {
 		c := w.Cluster(Spec{Servers: 3, Clients: 2})
 		for i, path := range []string{"/v1/catalog/datacenters?cached", "/v1/catalog/services?cached"} {
 			a := c.Clients[i] // The other one's connections may still be recovering from their cut.
+			age := func(limit time.Duration, control string) string {
+				return a.Do(limit, "GET", path, "", "Cache-Control", control).Header.Get("Age")
+			}
 			a.Get(path)
+			for range 200 {
+				time.Sleep(130 * time.Millisecond)
+				require.Contains(w, []string{"0", "1", "2", "3", "4"}, age(time.Second, ""), path)
+			}
 			for pause := 50 * time.Millisecond; pause < 10*time.Second; pause += pause / 2 {
 				time.Sleep(pause)
-				require.Equal(w, "0", a.Must("GET", path, "").Header.Get("Age"), "%s after %v", path, pause)
+				require.Equal(w, "0", age(time.Second, "max-age=1"), "%s after %v", path, pause)
 			}
 			waited := a.Must("GET", "/v1/catalog/nodes?max_stale=2s&index=99999&wait=8s", "")
 			require.Equal(w, "stale", waited.Header.Get("X-Consul-Effective-Consistency"))
-			a.Get(path)
+			age(time.Second, "max-age=1")
 			heal := a.CutFrom(c.Servers...)
 			time.Sleep(2 * time.Second)
-			require.Contains(w, []string{"2", "3"}, a.Do(150*time.Millisecond, "GET", path, "").Header.Get("Age"), path)
+			require.Contains(w, []string{"2", "3"}, age(150*time.Millisecond, ""), path)
 			heal()
 			w.Within(10*time.Second, "the answer is confirmed", func() bool {
-				return a.Must("GET", path, "").Header.Get("Age") == "0"
+				return age(time.Second, "") == "0"
 			})
 		}
 	})
