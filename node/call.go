@@ -112,6 +112,10 @@ func (n *Node) onPeerRequest(e *transport.Envelope) {
 		n.refuseUndecodable(e, err)
 		return
 	}
+	if len(req.Canceled) > 0 {
+		n.onPeerCancel(e, &req)
+		return
+	}
 	if n.identity.refusesRequest(Origin{Peer: e.From, Conn: e.Conn, ID: req.ID}, &req) {
 		return
 	}

@@ -238,18 +238,6 @@ func (n *Node) OnRequestAfter(waited time.Duration, token uint64, req *wire.Requ
 	n.start(&call{Origin: Origin{Token: token, Waited: waited}, Req: req})
 }
 
-// OnCancel tells that the caller of OnRequest no longer waits.
-func (n *Node) OnCancel(token uint64) {
-	n.begin()
-	if n.server != nil {
-		n.server.watches.cancel(token)
-		n.server.reads.cancel(token)
-		n.server.replyWaiters.cancel(token)
-	}
-	n.calls.Cancel(token)
-	n.lists.Cancel(n.now, token)
-}
-
 // WithAgent changes the local agent: its services and checks.
 func (n *Node) WithAgent(f func(now time.Duration, a *local.State)) {
 	n.begin()

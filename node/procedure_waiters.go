@@ -58,7 +58,7 @@ func (o *replyWaiters) soon() {
 
 // tick answers the calls for which there is another reply, and those whose time is over.
 func (o *replyWaiters) tick() {
-	now, waiting := o.s.n.now, o.waiting
+	now, waiting := o.s.n.now, slices.DeleteFunc(o.waiting, (*call).Abandoned)
 	o.looked, o.at, o.waiting = now, never, nil
 	o.rested = now + min(lookPause, pausePerWaiter*time.Duration(len(waiting)))
 	versions := map[reflect.Type]uint64{} // such procedures have no arguments

@@ -118,6 +118,9 @@ func (rs *reads) reroute() {
 // run answers the call from the present state, or parks it if it blocks.
 func (rs *reads) run(c *call) {
 	s := rs.s
+	if c.Abandoned() {
+		return
+	}
 	if c.Req.Read.MinIndex > 0 && len(catalog.Topics(c.Req.Read.Query)) > 0 { // without topics nothing would wake it
 		s.watches.add(c)
 		return
@@ -134,6 +137,7 @@ func (rs *reads) run(c *call) {
 	s.stamp(c, resp)
 	c.Trail.End("agree", s.n.now)
 	resp = c.Trail.On(resp)
+	s.n.calls.Delivered(c)
 	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Copy: c.Req.Read.Copy, Client: s.n.Client(c.Req),
 		Time: s.n.wall, Response: resp, Queue: queueOf(c.Req.Read), For: readerOf(c.Req)})
 }

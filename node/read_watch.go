@@ -23,7 +23,8 @@ type watches struct {
 	keys   uint64            // index of the last change of any key, or a later one; 0: none since the start
 	groups map[string]*group // by encoded query
 	byID   map[uint64]*group
-	tokens map[uint64]*waiter
+	tokens map[uint64]*waiter // of callers on this machine
+	others map[*call]*waiter  // of other agents
 	queue  tick.Queue[*waiter]
 }
 
@@ -54,7 +55,8 @@ type waiter struct {
 }
 
 func newWatches(s *server) *watches {
-	return &watches{s: s, groups: map[string]*group{}, byID: map[uint64]*group{}, tokens: map[uint64]*waiter{}}
+	return &watches{s: s, groups: map[string]*group{}, byID: map[uint64]*group{}, tokens: map[uint64]*waiter{},
+		others: map[*call]*waiter{}}
 }
 
 // add parks a blocking read whose consistency is established.
@@ -80,6 +82,8 @@ func (w *watches) add(c *call) {
 	wt.timer = w.queue.Add(c.BlockUntil, wt)
 	if c.Origin.Token != 0 {
 		w.tokens[c.Origin.Token] = wt
+	} else if c.Origin.Peer != "" {
+		w.others[c] = wt
 	}
 	w.answer(g, wt)
 }
@@ -198,6 +202,7 @@ func (t *answerBatch) add(wt *waiter) {
 		c.Done(resp)
 		return
 	}
+	s.n.calls.Delivered(c)
 	t.told = append(t.told, Told{c.Origin, resp})
 }
 
@@ -226,6 +231,7 @@ func (t *answerBatch) response(c *call) *wire.Response {
 func (w *watches) drop(wt *waiter) {
 	w.queue.Remove(wt.timer)
 	delete(w.tokens, wt.call.Origin.Token)
+	delete(w.others, wt.call)
 	g, last := wt.group, len(wt.group.waiters)-1
 	g.waiters[wt.at] = g.waiters[last]
 	g.waiters[wt.at].at = wt.at
@@ -279,6 +285,13 @@ func (w *watches) expire() {
 // cancel forgets the waiter of a caller that is gone.
 func (w *watches) cancel(token uint64) {
 	if wt := w.tokens[token]; wt != nil {
+		w.drop(wt)
+	}
+}
+
+// cancelRelayed is the same for a call of another agent.
+func (w *watches) cancelRelayed(c *call) {
+	if wt := w.others[c]; wt != nil {
 		w.drop(wt)
 	}
 }

@@ -252,6 +252,16 @@ func (n *network) tell(h *Host, peer transport.Addr, class transport.Class, what
 	})
 }
 
+// tellClosed makes a host notice that an RPC connection which a peer has opened is gone.
+func (n *network) tellClosed(h *Host, peer transport.Addr, conn uint64) {
+	epoch := h.epoch
+	n.w.After(0, "closed", h.index, func() {
+		if h.epoch == epoch && h.state != hostDown {
+			h.inputOf(node.Ordinary, 0, func() { h.node.OnClosed(peer, conn) })
+		}
+	})
+}
+
 // hostDied tells the peers of a host that crashed, as the kernel does for a killed process: it resets connections and
 // refuses new ones. Peers that are cut off notice it by keepalives, but not with gossip, which is silent for minutes.
 func (n *network) hostDied(dead *Host) {

@@ -173,6 +173,8 @@ func (s *stream) close() {
 	s.closed = true
 	if s == &s.conn.out {
 		s.conn.broke()
+	} else if p := s.conn.peer; p.lane.class == transport.RPC {
+		s.n.tellClosed(s.from, p.host.rpc, s.conn.id)
 	}
 }
 

@@ -157,6 +157,12 @@ type Handler interface {
 	PeerEvent(Event)
 }
 
+// ConnWatcher is a Handler that keeps something for the connections that others open. A transport that sets
+// Envelope.Conn may tell it when one has ended, after the last of its messages.
+type ConnWatcher interface {
+	ConnClosed(from Addr, class Class, conn uint64)
+}
+
 // Transport sends envelopes. Send never blocks: it queues. If the peer's queue is full, it drops the envelope, counts
 // that, and for streams sends an Unreachable event. The payload belongs to the transport then.
 //

@@ -95,6 +95,9 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 	}
 	q.Cluster = draw(t, genText)
 	if draw(t, genBool) {
+		q.Canceled = draw(t, rapid.SliceOfN(genUint, 1, 4))
+	}
+	if draw(t, genBool) {
 		q.Origin = Origin{"a" + draw(t, genText), draw(t, genText), draw(t, genText), draw(t, genText), draw(t, genBool),
 			draw(t, genBool), false, draw(t, genText)}
 	}

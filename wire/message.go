@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -42,6 +43,9 @@ func AppendRequest(dst []byte, q *Request) []byte {
 	if q.Origin != (Origin{}) {
 		fields = 17
 	}
+	if len(q.Canceled) > 0 {
+		fields = 18
+	}
 	p := msgpack.AppendArray(append(dst, Version), fields)
 	p = msgpack.AppendUint(p, q.ID)
 	p = msgpack.AppendUint(p, uint64(q.Hops))
@@ -82,7 +86,31 @@ func appendAdded(p []byte, q *Request, fields int, until time.Duration) []byte {
 	if fields > 16 {
 		p = appendOrigin(p, &q.Origin)
 	}
+	if fields > 17 {
+		p = appendCanceled(p, q.Canceled)
+	}
 	return p
+}
+
+// appendCanceled writes the IDs as one string, so that a release which skips them has little to do.
+func appendCanceled(p []byte, ids []uint64) []byte {
+	packed := make([]byte, 0, 8*len(ids))
+	for _, id := range ids {
+		packed = binary.BigEndian.AppendUint64(packed, id)
+	}
+	return msgpack.AppendBytes(p, packed)
+}
+
+func readCanceled(r *reader) (ids []uint64) {
+	packed := r.Bytes()
+	if len(packed)%8 != 0 || len(packed) > 8*MaxCanceled {
+		r.Fail("a malformed list of canceled requests")
+		return nil
+	}
+	for id := range slices.Chunk(packed, 8) {
+		ids = append(ids, binary.BigEndian.Uint64(id))
+	}
+	return ids
 }
 
 // DecodeRequest decodes what AppendRequest wrote. The command aliases p.
@@ -105,6 +133,7 @@ func DecodeRequest(p []byte) (Request, error) {
 	q.Cluster = codec.Added(r, &more, (*reader).Str)
 	q.Write = codec.Added(r, &more, func(r *reader) Write { return readWrite(r, &q) })
 	q.Origin = codec.Added(r, &more, readOrigin)
+	q.Canceled = codec.Added(r, &more, readCanceled)
 	r.Skip(more)
 	if q.Command != nil && q.Read != nil || q.Procedure != nil && (q.Command != nil || q.Read != nil) {
 		r.Fail("a request for several things")

@@ -29,7 +29,7 @@ func TestRequestWithoutDatacenter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := genRequest.Draw(t, "request")
 		q.Datacenter, q.Token, q.Prepared, q.Agent, q.Trace, q.Seen, q.Wait, q.Until = "", "", "", "", false, 0, 0, 0
-		q.Cluster, q.Write, q.Origin = "", Write{}, Origin{}
+		q.Cluster, q.Write, q.Origin, q.Canceled = "", Write{}, Origin{}, nil
 		p := AppendRequest(nil, &q)
 		older := bytes.Clone(p[:len(p)-1]) // without the empty text
 		require.Equal(t, byte(0x97), older[1])
@@ -57,4 +57,12 @@ func addSmall(f *testing.F, example []byte) {
 	if len(example) < 1000 {
 		f.Add(example)
 	}
+}
+
+func TestCancellationsAreBounded(t *testing.T) {
+	t.Parallel()
+	_, err := DecodeRequest(AppendRequest(nil, &Request{Canceled: make([]uint64, MaxCanceled)}))
+	require.NoError(t, err)
+	_, err = DecodeRequest(AppendRequest(nil, &Request{Canceled: make([]uint64, MaxCanceled+1)}))
+	require.ErrorContains(t, err, "canceled requests")
 }

@@ -44,7 +44,10 @@ type Read struct {
 	CopyAge time.Duration
 }
 
-// Request is a request of one node to another. Exactly one of Command, Read and Procedure is set.
+// MaxCanceled bounds Request.Canceled. Such a request is small enough to take the connection of the queries.
+const MaxCanceled = 1024
+
+// Request is a request of one node to another. Exactly one of Command, Read, Procedure and Canceled is set.
 type Request struct {
 	ID uint64 // chosen by the sender, echoed by the Response
 	// Hops counts how often the request was forwarded, to end loops.
@@ -77,6 +80,9 @@ type Request struct {
 	Write Write
 	// Origin is the client that made the request.
 	Origin Origin
+	// Canceled has the IDs of blocking queries that the sender has sent over the same connection, and has given up. To
+	// concord.5 and earlier releases such a request looks empty, and they refuse it.
+	Canceled []uint64
 	// Forwarded tells that another server of this datacenter had the request first. The receiver sets it: it is not sent.
 	Forwarded bool
 	// Trusted tells that this program asks for itself, so permissions do not matter. It is not sent: others have to prove

@@ -142,6 +142,15 @@ func wholeRaft(m raft.Message) []byte {
 
 // wholeRequest writes the last fields even if they are empty.
 func wholeRequest(q Request) []byte {
+	if len(q.Canceled) > 0 {
+		return AppendRequest(nil, &q)
+	}
+	p := requestWithOrigin(q)
+	p[3]++
+	return appendCanceled(p, nil)
+}
+
+func requestWithOrigin(q Request) []byte {
 	p := AppendRequest(nil, &q)
 	if q.Origin != (Origin{}) {
 		return p

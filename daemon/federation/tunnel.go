@@ -166,3 +166,10 @@ func (r receiver) Deliver(e transport.Envelope) {
 	}
 	r.Handler.Deliver(e)
 }
+
+// ConnClosed implements transport.ConnWatcher.
+func (r receiver) ConnClosed(from transport.Addr, class transport.Class, conn uint64) {
+	if w, watches := r.Handler.(transport.ConnWatcher); watches {
+		w.ConnClosed(from, class, conn)
+	}
+}

@@ -74,7 +74,8 @@ func TestNewFieldsHaveNumbers(t *testing.T) {
 
 func TestRequests(t *testing.T) {
 	t.Parallel()
-	all := map[string]*wire.Request{"Command": filled(&wire.Request{}, "Read", "Procedure")}
+	all := map[string]*wire.Request{"Command": filled(&wire.Request{}, "Read", "Procedure", "Canceled"),
+		"Canceled": {ID: 7, Canceled: []uint64{1, 1 << 63}}}
 	for name, q := range named(catalog.Queries()) {
 		if near, ok := (*q).(*catalog.NearQuery); ok {
 			near.Query = &catalog.NodesQuery{}

@@ -68,6 +68,8 @@ type Forwarder struct {
 	detour   detour
 	waiting  waitingReads
 	standIn  standIn
+
+	canceling canceling
 }
 
 // New returns a Forwarder without calls. It numbers attempts from a random start, so a response to an attempt from
@@ -77,7 +79,7 @@ func New(cfg Config, host Host, rng *prng.Rand) *Forwarder {
 		jitter: rng.Fork("jitter"), writes: map[wire.WriteID]*Call{}, contacts: map[transport.Addr]*contact{},
 		tokens: map[uint64]*Call{}, wakeAt: tick.Never, sent: map[uint64]*Call{}, checkAt: tick.Never,
 		earlier: map[uint64]*earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
-		waiting:  newWaitingReads(),
+		waiting: newWaitingReads(), canceling: canceling{at: never, from: map[inbound]map[uint64]*Call{}},
 		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]time.Duration{}}}
 }
 
@@ -87,7 +89,7 @@ func (f *Forwarder) Advance(now, wall time.Duration) { f.now, f.wall = now, wall
 // NextDeadline is when Tick is due.
 func (f *Forwarder) NextDeadline() time.Duration {
 	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.doubts.Next(), f.parking.sweepAt, f.liveness.watches.Next(),
-		f.liveness.polls.Next(), f.waiting.sweepAt)
+		f.liveness.polls.Next(), f.waiting.sweepAt, f.canceling.at)
 }
 
 // Tick fires the timers that are due.
@@ -97,6 +99,7 @@ func (f *Forwarder) Tick() {
 	f.checkSilences()
 	f.checkPolls()
 	f.sweep()
+	f.sendCancellations()
 	f.parking.expire(f.now)
 	if f.wakeAt <= f.now {
 		f.Wake()
@@ -123,6 +126,7 @@ func (f *Forwarder) Accept(c *Call) {
 	if c.Origin.Peer != "" {
 		c.relayed = true
 		f.receiveWrite(c)
+		f.noteCancelable(c)
 	}
 	if c.Origin.Token != 0 && c.Req.Once() { // a write can be canceled in any state, so that it is not retried
 		f.tokens[c.Origin.Token] = c
@@ -168,6 +172,7 @@ func (f *Forwarder) leave(c *Call) {
 	switch c.state {
 	case sent, probing:
 		delete(f.sent, c.attempt.id)
+		f.cancelAttempt(c)
 		f.bytes, f.bulk = f.bytes-c.attempt.bytes, f.bulk-c.attempt.bulk
 		if f.writes[c.Write.ID] == c {
 			delete(f.writes, c.Write.ID)

@@ -31,6 +31,7 @@ func (f *Forwarder) Age(c *Call) time.Duration {
 
 func (f *Forwarder) onResponse(c *Call, in input) {
 	resp := in.resp
+	c.attempt.lost = true
 	f.leave(c)
 	f.noteResponse(c, &c.attempt, resp)
 	c.Trail.nest(resp.Trace, f.now)
@@ -108,6 +109,7 @@ func (f *Forwarder) onRecalled(c *Call, _ input) {
 }
 
 func (f *Forwarder) onPeerLost(c *Call, in input) {
+	c.attempt.lost = c.attempt.lost || in.unsent
 	f.leave(c)
 	if !in.unsent {
 		lost := Unknown("lost the connection to " + string(c.attempt.target))
@@ -209,6 +211,7 @@ func (f *Forwarder) reply(c *Call, resp *wire.Response) {
 // release drops all that refers to a call for the sake of its client, who no longer waits.
 func (f *Forwarder) release(c *Call) {
 	delete(f.tokens, c.Origin.Token)
+	f.Delivered(c)
 	f.liveness.watches.Remove(c.silence.timer)
 	f.liveness.polls.Remove(c.silence.poll)
 	c.silence.timer, c.silence.poll = nil, nil

@@ -27,6 +27,7 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	}
 	f.lastID++
 	c.attempt = attempt{id: f.lastID, target: target, sent: f.now}
+	c.attempt.abroad = f.goesAbroad(c)
 
 	req := *c.Req
 	req.ID, req.Hops = c.attempt.id, c.Req.Hops+1

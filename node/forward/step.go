@@ -149,6 +149,7 @@ func (f *Forwarder) Wake() {
 // can respond to it.
 func (f *Forwarder) OnResponse(from transport.Addr, resp *wire.Response) {
 	f.hear(from)
+	f.onCanceled(from, resp.ID)
 	if a, ok := f.earlier[resp.ID]; ok && a.target == from {
 		a.lost = true
 		f.learnClock(&a.attempt, resp) // on a long link, all attempts are overdue until its round trip is known

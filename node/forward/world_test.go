@@ -433,6 +433,6 @@ func (w *world) requireEmpty() {
 		f := n.f
 		require.Equal(w.t, never, f.NextDeadline(), n.name)
 		require.Zero(w.t, len(f.tokens)+f.held.order.Len()+len(f.sent)+len(f.writes)+len(f.earlier)+len(f.running)+len(f.liveness.probing)+
-			len(f.parking.writes)+f.bytes, "%s keeps %+v", n.name, f)
+			len(f.parking.writes)+len(f.canceling.from)+f.bytes, "%s keeps %+v", n.name, f)
 	}
 }

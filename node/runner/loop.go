@@ -157,6 +157,13 @@ func (r *Runner) PeerEvent(e transport.Event) {
 	r.inboxes[node.PriorityOfClass(e.Class)].put(event{do: func() { r.node.OnPeerEvent(e) }})
 }
 
+// ConnClosed takes the end of a connection (transport.ConnWatcher). It queues behind the requests that came over that.
+func (r *Runner) ConnClosed(from transport.Addr, class transport.Class, conn uint64) {
+	if class == transport.RPC {
+		r.inboxes[node.Ordinary].put(event{do: func() { r.node.OnClosed(from, conn) }})
+	}
+}
+
 // complete gives the loop the result of a task.
 func (r *Runner) complete(d node.Done) { r.inboxes[node.PriorityOfDone(d)].force(event{done: d}) }
 

@@ -327,6 +327,12 @@ func (t *Transport) serve(c *conn) {
 		t.goodbye(c, t.cfg.HelloTimeout)
 		return true
 	})
+	if w, watches := t.handler.(transport.ConnWatcher); watches {
+		t.run(func() {
+			<-c.ended
+			w.ConnClosed(h.from, h.class, c.id)
+		})
+	}
 }
 
 // read delivers the frames of a connection until it ends, and tells why it did.
