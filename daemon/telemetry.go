@@ -98,11 +98,12 @@ func (r *reports) gauges(set telemetry.Set) {
 	var members, foreign []swim.Member
 	var denials []local.Denial
 	var files *wire.Verification
+	var unconfirmed wire.Unconfirmed
 	if err := r.agent.runner.Call(ctx, func(n *node.Node) {
 		st, _ = n.RaftStatus()
 		load, lan, members, foreign = n.Load(), n.GossipStats(), n.Members(), n.ForeignMembers()
 		wan, inWAN = n.WANStats()
-		files = n.Verification()
+		files, unconfirmed = n.Verification(), n.Unconfirmed()
 		dataGone = n.LostCluster() != ""
 		n.WithAgent(func(t time.Duration, s *local.State) { now, denials = t, s.Denials() })
 	}); err != nil {
@@ -140,6 +141,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	r.keyRoom(ctx, set)
 	r.space(ctx, set)
 	r.members(set, members, foreign)
+	unconfirmedGauges(set, unconfirmed)
 	r.catalog(ctx, set)
 	r.autopilot(ctx, set, st.Role == raft.Leader)
 	r.links(ctx, set, st.Role == raft.Leader)

@@ -6,6 +6,7 @@ import (
 	"concord/transport"
 	"concord/transport/tcp"
 	"concord/transport/udp"
+	"concord/wire"
 )
 
 // poolReport has the metrics of a gossip pool that are read from its sockets and queues. The runner has the others.
@@ -64,4 +65,16 @@ func (p *poolReport) report(s *sockets, queued gossip.Stats, counted *traffic) {
 	p.accepted.Add(int(now.tcp.Accepted - counted.tcp.Accepted))
 	p.dialed.Add(int(now.tcp.Dials - counted.tcp.Dials))
 	*counted = now
+}
+
+// unconfirmedGauges counts the live members that do not respond to this server, and names the first few.
+func unconfirmedGauges(set telemetry.Set, u wire.Unconfirmed) {
+	set("members.unconfirmed", "Members that are alive in gossip, but have not responded to this server for 10 s. "+
+		"Check their advertise_addr and firewalls. Only the leader asks client agents. The gauge "+
+		"consul_members_unconfirmed_member has the node and address of the first ten.", float64(u.Count))
+	for _, m := range u.Members {
+		set("members.unconfirmed.member", "1 for each of the first ten unconfirmed members, with its gossip address. "+
+			"Check its advertise_addr and firewall.", 1,
+			telemetry.Label{Name: "node", Value: m.Node}, telemetry.Label{Name: "address", Value: m.Address})
+	}
 }

@@ -19,9 +19,12 @@ func (n *Node) drainAgent() bool {
 		n.log(agentLevels[l.Level], "agent", l.Message, l.Args...)
 	}
 	for _, op := range out.Requests {
-		if op.Command != nil {
+		switch {
+		case op.Synced:
+			n.reportSynced(op)
+		case op.Command != nil:
 			n.syncCommand(op)
-		} else {
+		default:
 			n.syncQueries(op, local.Reply{}, op.Queries)
 		}
 	}
@@ -56,6 +59,14 @@ func (n *Node) syncCommand(op local.Op) {
 			r.Err = ResponseError(resp)
 		}
 		n.local.Replied(n.now, op.ID, r)
+	})
+}
+
+// reportSynced tells the leader that this agent's failed node may turn healthy.
+func (n *Node) reportSynced(op local.Op) {
+	synced := wire.Synced{Node: n.cfg.Name, ID: n.cfg.ID, Incarnation: n.lan.Local().Incarnation}
+	n.askToSync(&wire.Request{Token: op.Token, Procedure: &wire.CoordinateUpdate{Synced: synced}}, func(resp *wire.Response) {
+		n.local.Replied(n.now, op.ID, local.Reply{Err: ResponseError(resp)})
 	})
 }
 

@@ -52,6 +52,7 @@ type duties struct {
 	checkups     *checkups
 	levels       *levels
 	space        *space
+	unconfirmed  *unconfirmedLog
 	led          *duty.Set // the leader's duties, except autopilot
 
 	list []serverDuty
@@ -63,12 +64,14 @@ func newDuties(s *server, disk Disk) duties {
 		diskWatch: newDiskWatch(s), quorum: newQuorum(s), claims: newServerClaims(s), replyWaiters: newReplyWaiters(s),
 		contact: newLeaderContact(s), silence: newSilence(s), levels: newLevels(s, &disk.Applied), led: led,
 		replacement: newReplacement(s, &disk), checkups: newCheckups(s), space: newSpace(s), marker: newMarker(s, &disk)}
+	d.unconfirmed = &unconfirmedLog{timer: timer{never}, s: s}
 	only := func(d duty.Duty) serverDuty { return leaderOnly{s, d} }
 	d.list = []serverDuty{d.bootstrap, only(led.Reconciler), only(d.autopilot), d.transfer, only(led.Coordinates),
 		d.diskWatch, d.quorum, only(led.Sessions), only(led.LockDelays), only(led.Keys), only(led.Tokens),
 		only(led.InitialACLs), only(led.ACLReplica), only(led.InitialEntries), only(led.EntryReplica), only(led.Gateways),
 		d.claims, d.replyWaiters, only(led.TokenCache), only(led.VirtualIPs), d.contact, d.silence, only(led.History),
-		d.levels, d.replacement, newAgeWatch(s), d.checkups, d.marker, newLogRepair(s, &disk), d.space}
+		d.levels, d.replacement, newAgeWatch(s), d.checkups, d.marker, newLogRepair(s, &disk), d.space,
+		d.unconfirmed}
 	return d
 }
 

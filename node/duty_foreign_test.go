@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/node/local"
 	"concord/swim"
 	"concord/wire"
 )
@@ -95,11 +96,11 @@ func TestLifeOfAForeignAgent(t *testing.T) {
 		return c.check(m.Name)
 	}
 	require.Equal(t, catalog.HealthCritical, becomes(swim.StateDead, time.Second).Status)
-	require.Equal(t, catalog.HealthPassing, becomes(swim.StateAlive, time.Second).Status)
+	require.Equal(t, catalog.HealthPassing, becomes(swim.StateAlive, local.ComebackTime+time.Second).Status)
 	require.Equal(t, before, node(), "the node is its agent's to write")
 
 	m.ID = foreignAgents(2, 0)[1].ID // it has lost its data
-	require.Equal(t, catalog.HealthPassing, becomes(swim.StateAlive, time.Second).Status)
+	require.Equal(t, catalog.HealthPassing, becomes(swim.StateAlive, local.ComebackTime+time.Second).Status)
 	require.Equal(t, m.ID, c.idOf(m.Name))
 
 	require.NotNil(t, becomes(swim.StateLeft, 4*time.Second))

@@ -11,6 +11,7 @@ import (
 	"concord/catalog/level"
 	"concord/node/duty"
 	"concord/node/identity"
+	"concord/node/local"
 	"concord/raft"
 	"concord/swim"
 	"concord/transport"
@@ -162,6 +163,10 @@ func TestWhatTheCatalogLacksOfAServer(t *testing.T) {
 		reg.check = serfCheck("n0", catalog.HealthPassing, "")
 		reg.service = &catalog.ServiceNode{Node: "n0", ServicePort: 8300, ServiceMeta: consulService(info).Meta}
 		change(&reg)
+		if name == "its health" { // the leader first waits for the server's sync
+			require.False(t, r.pass(reg))
+			c.pass(local.ComebackTime)
+		}
 		require.Equal(t, name != "nothing", r.pass(reg), name)
 	}
 }

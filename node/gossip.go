@@ -293,6 +293,7 @@ func (n *Node) gossipChanged(p *pool) {
 		if n.server != nil {
 			n.server.bootstrap.saveOthers()
 			n.server.gossipChanged()
+			n.server.unconfirmed.onGossip()
 		}
 		n.logBlocker(false)
 	}

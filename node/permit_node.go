@@ -32,8 +32,8 @@ func (n *Node) notItsOwn(c *call) error {
 
 // subjects are the nodes whose records a request changes.
 func subjects(req *wire.Request) []catalog.ChangedNode {
-	if p, ok := req.Procedure.(*wire.CoordinateUpdate); ok && p.Coordinate != nil {
-		return []catalog.ChangedNode{{Name: p.Coordinate.Node}}
+	if p, ok := req.Procedure.(*wire.CoordinateUpdate); ok && p.Node() != "" {
+		return []catalog.ChangedNode{{Name: p.Node()}}
 	}
 	if req.Command == nil || wire.IsRestore(req.Command) {
 		return nil

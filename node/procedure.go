@@ -14,7 +14,7 @@ var procedures []procedure
 
 func init() { // not in the declaration: a procedure may make requests, and those use the list
 	procedures = []procedure{
-		reply[*wire.RaftConfiguration](atLeader, always(acl.Operator, acl.Read), (*server).configuration),
+		reply[*wire.RaftConfiguration](atLeader, always(acl.Operator, acl.Read), (*server).leaderConfiguration),
 		reply[*wire.RaftConfigurationHere](atAnyServer, always(acl.Operator, acl.Read), (*server).configuration),
 		reply[*wire.Peers](atAnyServer, free, (*server).peers),
 		lead(always(acl.Operator, acl.Write), leadership.removePeer),
@@ -33,6 +33,10 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 			return &wire.Reply{Datacenters: s.n.Datacenters()}
 		}),
 		lead(writesCoordinate, func(l leadership, c *call, p *wire.CoordinateUpdate) {
+			if p.Synced.Node != "" {
+				l.n.calls.Respond(c, l.led.Reconciler.OnSynced(p.Synced))
+				return
+			}
 			l.n.calls.Respond(c, l.led.Coordinates.Add(l.forDuty(), p.Coordinate))
 		}),
 		reply[*wire.CoordinateDatacenters](atAnyServer, free, func(s *server) *wire.Reply {
@@ -80,8 +84,8 @@ type procedure struct {
 }
 
 func writesCoordinate(p wire.Procedure) demand {
-	if c := p.(*wire.CoordinateUpdate).Coordinate; c != nil {
-		return demand{acl.Node, acl.Write, c.Node}
+	if u := p.(*wire.CoordinateUpdate); u.Coordinate != nil || u.Node() != "" {
+		return demand{acl.Node, acl.Write, u.Node()}
 	}
 	return demand{}
 }

@@ -16,6 +16,7 @@ type defect string
 const (
 	fit       defect = ""
 	hostGone  defect = "the host is gone"
+	cutOff    defect = "the host is cut off"
 	agentGone defect = "the agent is gone"
 	appHangs  defect = "the application hangs"
 	drained   defect = "the node is drained"
@@ -83,14 +84,19 @@ func (x *appHost) runChecks() {
 	x.later()
 }
 
-func (x *appHost) cure() {
+func (x *appHost) reconnect() {
 	for _, repair := range x.cuts {
 		repair()
 	}
+	x.cuts = nil
+}
+
+func (x *appHost) cure() {
+	x.reconnect()
 	if x.defect == appHangs {
 		x.settledAt = x.host.w.Now() + 2*second
 	}
-	x.defect, x.cuts, x.barred, x.sound = fit, nil, false, false
+	x.defect, x.barred, x.sound = fit, false, false
 	x.host.restart()
 }
 

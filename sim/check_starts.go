@@ -11,7 +11,7 @@ import (
 
 // detectionTimes count from the election or from the agent's start. Each has two seconds for the way into the catalog.
 var detectionTimes = map[defect]time.Duration{hostGone: 7 * second, agentGone: 12 * second, appHangs: 10 * second,
-	drained: 3 * second, nodeFails: 3 * second}
+	drained: 3 * second, nodeFails: 3 * second, cutOff: healthTime}
 
 type evidenceChecker struct{ taskWatch }
 

@@ -33,13 +33,14 @@ func (n *nemesis) unfitStart(r *prng.Rand) string {
 		return ""
 	}
 	x := pick(r, all...)
-	x.defect = pick(r, hostGone, hostGone, agentGone, appHangs, appHangs, drained, nodeFails)
+	x.defect = pick(r, hostGone, hostGone, agentGone, appHangs, appHangs, drained, nodeFails, cutOff, cutOff)
 	switch h := x.host; x.defect {
 	case hostGone:
-		for _, l := range n.between(func(a, b int) bool { return n.w.hosts[a] == h || n.w.hosts[b] == h }) {
-			x.cuts = append(x.cuts, n.w.net.Cut(l))
-		}
+		n.cutOff(x)
 		n.blackout(r, h, r.Chance(1, 2))
+	case cutOff:
+		n.unfitReturn(r, x)
+		return x.host.name + ": " + string(x.defect)
 	case agentGone:
 		n.blackout(r, h, false)
 	case appHangs:
@@ -54,6 +55,26 @@ func (n *nemesis) unfitStart(r *prng.Rand) string {
 	n.lasts(r, 17*second, 20*second, x.cure)
 	n.w.cover("a start while " + string(x.defect))
 	return x.host.name + ": " + string(x.defect)
+}
+
+func (n *nemesis) cutOff(x *appHost) {
+	for _, l := range n.between(func(a, b int) bool { return n.w.hosts[a] == x.host || n.w.hosts[b] == x.host }) {
+		x.cuts = append(x.cuts, n.w.net.Cut(l))
+	}
+}
+
+// unfitReturn cuts a host off. Once the catalog has it as failed, it is drained or its check fails, and then it returns.
+func (n *nemesis) unfitReturn(r *prng.Rand, x *appHost) {
+	n.cutOff(x)
+	then := pick(r, drained, nodeFails)
+	n.w.After(12*second, "unfit while away", x.host.index, func() {
+		if x.defect == cutOff && !x.serves(uncheckedApp) {
+			x.defect, x.barred = then, true
+			n.w.cover("a return while " + string(then))
+		}
+	})
+	n.lasts(r, 14*second, 18*second, x.reconnect)
+	n.lasts(r, 28*second, 30*second, x.cure)
 }
 
 // blackout crashes all hosts, and starts them again except one. With forget they lose their saved members.

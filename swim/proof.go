@@ -48,11 +48,27 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	return Unproven
 }
 
+// Unconfirmed lists, by name, the live members that Prove has long been asking in vain. They refute each suspicion, or
+// other members reach them, but neither this node nor a witness does.
+func (n *Node) Unconfirmed() (list []Member) {
+	for i := range n.prover.inquiries {
+		if q := &n.prover.inquiries[i]; q.overdue {
+			if m := n.members.get(q.claim.Name); m != nil && isLive(m.claim) && !n.prover.isOver(q, m) {
+				list = append(list, m.view())
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(list, func(a, b Member) bool { return a.Name == b.Name })
+}
+
 const (
 	// maxInquiries bounds the inquiries under way.
 	maxInquiries = 4096
 	// proofTries is how many pings a member that is gone must leave without a response.
 	proofTries = 2
+	// unconfirmedTries is how many pings a live member must leave without a response until Unconfirmed lists it.
+	unconfirmedTries = 20
 	// maxPressed is how many members at a time are also pinged over a stream.
 	maxPressed = 16
 	// maxEarly bounds the inquiries under way at which another one starts early.
@@ -78,6 +94,8 @@ type inquiry struct {
 	until time.Duration // then it is retried
 	tries int
 	early bool // of a suspect: it lasts as long as the suspicion, and no Prove waits for it
+	// overdue tells that Unconfirmed lists the member. A later suspicion does not end that, because such members get many.
+	overdue bool
 }
 
 // start begins an inquiry. If another live node had the member's name before, it goes to that one.
@@ -141,7 +159,7 @@ func (v *prover) onResponse(p *Packet) bool {
 		m.proof = Unproven // both nodes are alive, and resolve the conflict between them
 		v.inquiries = slices.Delete(v.inquiries, i, i+1)
 	case m != nil && sameStatement(m.claim, q.claim) && (nack || !confirms(p.Updates, m.claim)):
-		q.tries = 0 // it responds, so it is not gone
+		q.tries, q.overdue = 0, false // it responds, so it is not gone
 	default:
 		v.conclude(i, Confirmed)
 	}
@@ -184,6 +202,10 @@ func (v *prover) retry() {
 		}
 		v.inquiries = slices.Delete(v.inquiries, 0, 1)
 		pressed++
+		// A member that has died is a suspect by now, and cannot refute that.
+		if !q.overdue && !q.early && q.tries >= unconfirmedTries && m.claim.State == StateAlive {
+			q.overdue, v.out.Proofs = true, true
+		}
 		v.inquire(q, m, pressed <= maxPressed)
 	}
 	v.timers.Clear(timerProof)

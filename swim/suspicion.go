@@ -89,6 +89,7 @@ func (n *Node) refute(u *Update) {
 	}
 	n.accused(u, "refuted")
 	n.raise(u.Incarnation)
+	n.out.Refuted = true
 	n.guards.reassure()
 	n.owesCorrection = true
 }

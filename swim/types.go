@@ -195,7 +195,9 @@ type Output struct {
 	Replies []Reply
 	// Incarnation, when not 0, has to be kept on disk. After a restart the member begins above it.
 	Incarnation uint64
-	// Proofs tells that Prove or AbsenceOf may have a new result.
+	// Refuted tells that the new Incarnation refutes a claim about this member, so others may have taken it for failed.
+	Refuted bool
+	// Proofs tells that Prove, Unconfirmed or AbsenceOf may have a new result.
 	Proofs bool
 	// Stop, if not nil, tells why this member must stop: it is the second live node of its ID or its name, or
 	// ErrFailed.

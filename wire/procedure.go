@@ -90,7 +90,10 @@ type (
 	Datacenters struct{ none }
 	// CoordinateUpdate brings the coordinate of a node (/v1/coordinate/update). It becomes part of a later batch; the
 	// answer does not wait for that.
-	CoordinateUpdate struct{ Coordinate *catalog.Coordinate }
+	CoordinateUpdate struct {
+		Coordinate *catalog.Coordinate
+		Synced     Synced // takes the place of the coordinate
+	}
 	// CoordinateDatacenters asks for the coordinates of the servers of all datacenters.
 	CoordinateDatacenters struct{ none }
 	// Keyring carries out a key operation in the LAN pool. Sealed is a KeyringRequest, encoded and sealed.
@@ -264,6 +267,8 @@ type Reply struct {
 	Condition *Condition
 	// Verifications come with the Raft configuration.
 	Verifications []Verification
+	// Unconfirmed comes with the leader's Raft configuration; nil: it has confirmed all members that it has asked.
+	Unconfirmed *Unconfirmed
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
@@ -352,7 +357,6 @@ func (p *RemovePeer) place(c *columns)         { c.id, c.address = &p.ID, &p.Add
 func (p *TransferLeader) place(c *columns)     { c.id = &p.ID }
 func (p *RenewSession) place(c *columns)       { c.id = &p.ID }
 func (p *Bootstrap) place(c *columns)          { c.id, c.set, c.attempt = &p.ID, &p.Set, &p.Attempt }
-func (p *CoordinateUpdate) place(c *columns)   { c.coordinate = &p.Coordinate }
 func (p *Keyring) place(c *columns)            { c.keyring = &p.Sealed }
 func (p *ListAllKeys) place(c *columns)        { c.keyring = &p.Sealed }
 func (p *ChangeAllKeys) place(c *columns)      { c.keyring = &p.Sealed }

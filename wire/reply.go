@@ -46,6 +46,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.List(c, &r.Verifications, field.Value)
 	c.Rare()
 	field.List(c, &r.Writes, codeWriteID)
+	c.Rare()
+	field.Optional(c, &r.Unconfirmed)
 }
 
 func (s *Condition) Fields(c *field.Coder) {
@@ -71,7 +73,7 @@ func (e *LogEnd) Fields(c *field.Coder) {
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.
 func (r *Reply) Digest() uint64 {
 	same := *r
-	same.Version = 0
+	same.Version, same.Unconfirmed = 0, nil
 	same.Verifications = nil // their ages are no news for those who wait for another configuration
 	if r.Health != nil {     // it tells how long ago something was, which differs each time
 		health := *r.Health

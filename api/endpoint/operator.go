@@ -29,6 +29,20 @@ func replyOf(resp *wire.Response) (*wire.Reply, error) {
 type raftAnswer struct {
 	Servers []raftServer
 	Index   uint64 // Consul always says 0
+	// Unconfirmed comes with ?unconfirmed and without ?stale, if there are such members.
+	Unconfirmed *Unconfirmed `json:",omitempty"`
+}
+
+// Unconfirmed has the members that are alive in gossip, but have not responded to the servers for some ten seconds.
+type Unconfirmed struct {
+	Count   uint64              // of all such members
+	Members []UnconfirmedMember // the first ten, by name
+}
+
+// UnconfirmedMember is a member that the leader cannot confirm.
+type UnconfirmedMember struct {
+	Node    string // its name
+	Address string // the gossip address that it advertises
 }
 
 type raftServer struct {
@@ -77,6 +91,12 @@ func readRaftConfiguration(q *request) (any, error) {
 	for _, v := range r.Servers {
 		out.Servers = append(out.Servers, raftServer{v.ID, v.Node, v.Address, v.Leader, v.ProtocolVersion, v.Voter,
 			v.LastIndex, q.verificationOf(v.ID, r.Verifications)})
+	}
+	if u := r.Unconfirmed; u != nil && q.has("unconfirmed") {
+		out.Unconfirmed = &Unconfirmed{Count: u.Count}
+		for _, m := range u.Members {
+			out.Unconfirmed.Members = append(out.Unconfirmed.Members, UnconfirmedMember(m))
+		}
 	}
 	return out, nil
 }

@@ -2,8 +2,12 @@ package endpoint
 
 import (
 	"encoding/json"
+	"fmt"
+	"net"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"concord/api/call"
@@ -80,9 +84,27 @@ func createSession(q *request) (any, error) {
 		return nil, call.NewError(http.StatusInternalServerError, err.Error())
 	}
 	if err := q.sessionWrite(&catalog.CreateSession{Session: s}); err != nil {
-		return nil, err
+		return nil, q.explainMissingHealth(err, s.Node)
 	}
 	return struct{ ID string }{q.call.CreatedID(s.ID)}, nil
+}
+
+// explainMissingHealth adds the cause to the refusal of a session on a live member that has no serfHealth. The catalog
+// cannot, because it does not know gossip. The address is told only to a client that may list the member.
+func (q *request) explainMissingHealth(err error, name string) error {
+	if !strings.HasSuffix(err.Error(), "Missing check 'serfHealth' registration") { // a result has only Consul's text
+		return err
+	}
+	members, _, _ := q.agent().Members(q.ctx(), false) // without them there is only less to tell
+	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name && m.Status == MemberAlive })
+	switch {
+	case i >= 0:
+		name += " at " + net.JoinHostPort(members[i].Addr, strconv.Itoa(int(members[i].Port)))
+	case name != q.api.cfg.NodeName:
+		return err
+	}
+	return call.NewError(http.StatusInternalServerError,
+		fmt.Sprintf("%v: the leader has not yet confirmed the member %s. If that lasts, %s", err, name, wire.UnconfirmedRemedy))
 }
 
 // serfChecks is what sessions depend on that name no checks.

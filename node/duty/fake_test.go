@@ -101,6 +101,13 @@ func (f *fake) ReplicationToken() string                            { return f.t
 func (f *fake) KnownToAll() uint8                                   { return f.knownToAll }
 func (f *fake) ForgetRefusals()                                     { f.forgotRefusals = true }
 
+func (f *fake) Member(name string) (swim.Member, bool) {
+	if i := slices.IndexFunc(f.members, func(m swim.Member) bool { return m.Name == name }); i >= 0 {
+		return f.members[i], true
+	}
+	return swim.Member{}, false
+}
+
 func (f *fake) PrimaryInGossip() (clusterid.ID, []clusterid.ID) { return f.gossiped, f.replaces }
 func (f *fake) LogEnd() (term, index uint64, known bool)        { return uint64(f.term), 50, !f.replaying }
 func (f *fake) HasAskedOthers() bool                            { return !f.uninformed }

@@ -14,6 +14,7 @@ import (
 // Pool is the LAN pool. A *swim.Node is one.
 type Pool interface {
 	Members() []swim.Member
+	Member(name string) (swim.Member, bool)
 	Prove(now time.Duration, name string) swim.Proof
 	AbsenceOf(now time.Duration, name, id string) swim.Absence
 	Expect(now time.Duration, nodes []swim.Expected)
@@ -55,6 +56,7 @@ type Reconciler struct {
 	awaited map[string]bool       // the folded names that live members waited for then
 	// refused is when the host at a gossip address last refused a connection.
 	refused map[netip.AddrPort]time.Duration
+	back    comebacks
 	marks   marks
 	foreign foreignRecords
 }
@@ -80,6 +82,7 @@ func (r *Reconciler) Lead(l Leadership) {
 	r.Follow()
 	r.at, r.leading, r.reaped, r.marks = l.Now(), true, reapedIDs{}, marks{}
 	r.refused, r.foreign = map[netip.AddrPort]time.Duration{}, newForeignRecords(l.Now())
+	r.back = comebacks{}
 }
 
 func (r *Reconciler) Follow() {
@@ -103,6 +106,9 @@ func (r *Reconciler) repair() {
 func (r *Reconciler) OnMember(ev swim.Event) {
 	if r.leading && ev.Type == swim.EventReap && !ev.Member.State.IsLive() {
 		r.reaped.add(ev.Member)
+	}
+	if r.leading {
+		r.back.onMember(r.s.Now(), ev)
 	}
 	r.Soon()
 }
@@ -234,6 +240,7 @@ func (r *Reconciler) members(l Leadership, reg memberRecords) {
 
 // liveMembers registers live members. Of two with one ID, the one that the catalog has keeps it.
 func (r *Reconciler) liveMembers(l Leadership, live []poolMember, reg memberRecords) {
+	r.back = r.back.next(l.Now(), live, reg)
 	holders := map[string]swim.Member{} // by ID
 	for _, m := range live {
 		if hasID(reg.node(m.Name), m.ID) {
@@ -268,10 +275,16 @@ func (r *Reconciler) evictNamesake(l Leadership, m swim.Member, reg memberRecord
 
 func (r *Reconciler) onAlive(l Leadership, m swim.Member, reg memberRecords) {
 	cmd := r.missing(m, reg)
-	if cmd == nil || !r.roster.Confirmed(m) {
-		return // another pass follows once the member itself has confirmed its identity
+	if cmd == nil {
+		return
 	}
-	r.mark(l, reg, cmd, memberJoined)
+	synced, waited := r.comeback(m)
+	switch confirmed := r.roster.Confirmed(m); { // another pass follows once the member itself has confirmed its identity
+	case confirmed && (synced || waited):
+		r.mark(l, reg, cmd, memberJoined)
+	case synced && waited && reg.has(m):
+		r.restoreUnconfirmed(l, m, reg)
+	}
 }
 
 // missing is the command that adds a live member's missing records to the catalog, nil if there are none. In a closed
@@ -287,7 +300,8 @@ func (r *Reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register
 		Check:    serfCheck(m.Name, catalog.HealthPassing, catalog.SerfAliveOutput)}
 	// Metadata and other addresses are the node's own to update. It may have done so since the pass read the catalog.
 	cmd.SkipNodeUpdate = known || node == nil
-	same := known && check != nil && check.Node == m.Name && check.Status == catalog.HealthPassing && !check.MarksForeign()
+	same := known && check != nil && check.Node == m.Name && check.Status == catalog.HealthPassing &&
+		!check.MarksForeign() && check.Output != unconfirmedOutput
 	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
 		cmd.Check.Notes = catalog.SerfSwitchedNotes
 	}

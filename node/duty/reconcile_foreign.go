@@ -154,6 +154,9 @@ func (r *Reconciler) onForeignAlive(l Leadership, m swim.Member, reg memberRecor
 	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
 		return
 	}
+	if _, waited := r.comeback(m); !waited { // Consul's agents do not report their syncs
+		return
+	}
 	cmd := &catalog.Register{ID: m.ID, Node: m.Name, Address: m.Addr.Addr().String(), Datacenter: r.cfg.Datacenter,
 		SkipNodeUpdate: known || node == nil, NodeID: m.ID,
 		Check: foreignCheck(m.Name, catalog.HealthPassing, catalog.SerfAliveOutput)}

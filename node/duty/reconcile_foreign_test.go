@@ -57,7 +57,7 @@ func TestPassGivesEachNameToOnePool(t *testing.T) {
 			"foreign-dead no-check":           "again in 15s",
 			"foreign-dead no-check other-id":  "",
 			"foreign-alive no-check other-id": "n1 passing",
-			"foreign-alive critical other-id": "n1 passing",
+			"foreign-alive critical other-id": "again in 4s",
 			"foreign-alive no-id":             "n1 passing",
 		},
 	}.check(t, "foreign-pool")
@@ -145,6 +145,7 @@ func TestNewIDOfAForeignAgentKeepsMetadataOnlyAtTheSameAddress(t *testing.T) {
 	for names, kept := range map[string]bool{"": true, "moved": false} {
 		s := newScene(0).with("foreign-alive critical other-id").with(names)
 		s.nodes[0].Meta = map[string]string{"rack": "a"}
+		require.Equal(t, "again in 4s", s.pass())
 		s.tick(s.Reconciler, s.nodes, s.checks, nil, nil)
 		require.Equal(t, kept, s.decide(applied).(*catalog.Register).NodeMeta != nil)
 	}

@@ -21,7 +21,7 @@ func TestLivenessCountsOnlyForTheNodeWithTheID(t *testing.T) {
 	passes{
 		swim.StateAlive: {
 			"N1-alive": "", "N1-dead": "", "N1-left": "", "N1-foreign": "",
-			"N1-alive critical":        "n1 passing, again in 50ms",
+			"N1-alive critical":        "again in 4s",
 			"N1-dead no-id":            "n1 passing",
 			"N1-left no-node no-check": "n1 passing",
 			"respelled":                "N1 passing",
@@ -67,7 +67,7 @@ func TestLivenessCountsOnlyForTheNodeWithTheID(t *testing.T) {
 // Another node may take the name between a pass's read and its write. The catalog then refuses the write by its NodeID.
 func TestCommandsOfAPassNameTheID(t *testing.T) {
 	t.Parallel()
-	for _, s := range []*scene{newScene(swim.StateAlive).with("critical"), newScene(swim.StateDead),
+	for _, s := range []*scene{newScene(swim.StateAlive).with("no-check"), newScene(swim.StateDead),
 		newScene(swim.StateLeft), newScene(0).with("foreign-alive")} {
 		s.tick(s.Reconciler, s.nodes, s.checks, nil, nil)
 		cmd := s.decide(applied)

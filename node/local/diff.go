@@ -47,6 +47,7 @@ func (l *State) compared(reply Reply) {
 	}
 	l.compareServices(services)
 	l.compareChecks(checks)
+	l.sync.comeback.compared(checks)
 }
 
 // NameIsTaken reports whether the catalog has another node under this agent's name.

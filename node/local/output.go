@@ -39,6 +39,8 @@ type Op struct {
 	Definitions string
 	// Queries have to be answered with default consistency. No answer may be older than the reply to any earlier Op.
 	Queries []catalog.Query
+	// Synced, in the place of a command or queries, tells the leader that the catalog has all changes of this agent.
+	Synced bool
 	// After, if not 0, makes the one query a watch. Any server may answer it, as soon as its answer is newer than this
 	// index, or after Wait.
 	After uint64

@@ -39,6 +39,7 @@ type syncer struct {
 	polls    map[uint64]poll
 	refusals map[group]int
 	await    await
+	comeback comeback
 	lastID   uint64
 
 	watch      uint64 // the Op that watches this node's services in the catalog, or 0
@@ -120,13 +121,21 @@ func (l *State) SetClusterSize(n int) { l.sync.clusterSize = max(1, n) }
 func (l *State) ServerUp(now time.Duration) {
 	l.now = now
 	at := l.soon(l.sync.scale())
+	if l.hurries() {
+		at = now
+	}
 	l.sync.failures, l.sync.resendAt = 0, 0
+	l.syncBy(at)
+	l.settle()
+}
+
+// syncBy brings the next full sync forward, also if it waits after a failure.
+func (l *State) syncBy(at time.Duration) {
 	l.fullSyncAt(at)
 	retry := timerKey{kind: timerRetry}
 	if due := l.timers.at(retry); due != tick.Never && at < due {
 		l.timers.set(retry, at)
 	}
-	l.settle()
 }
 
 // soon is a random time for an action that all agents take after one event.
@@ -194,6 +203,7 @@ func (l *State) dispatch() {
 		s.queue = s.queue[1:]
 		l.syncGroup(g)
 	}
+	l.reportSynced()
 }
 
 // syncGroup sends the next request of a group that was taken from the queue.
@@ -241,6 +251,11 @@ func (l *State) Replied(now time.Duration, id uint64, reply Reply) {
 	if p, ok := l.sync.polls[id]; ok {
 		delete(l.sync.polls, id)
 		l.polled(p, reply)
+		l.settle()
+		return
+	}
+	if id == l.sync.comeback.report {
+		l.reported(reply)
 		l.settle()
 		return
 	}
@@ -450,6 +465,9 @@ func (l *State) failed(err error) {
 	l.sync.failures++
 	l.sync.wantFull, l.sync.resendAt = true, 0
 	wait := l.backoff(l.sync.failures)
+	if l.hurries() {
+		wait = min(wait, l.cfg.RetryInterval)
+	}
 	l.log(LevelError, "failed to sync remote state, will retry", "error", err, "wait", wait.Round(time.Millisecond))
 	l.timers.set(timerKey{kind: timerRetry}, l.now+wait)
 }

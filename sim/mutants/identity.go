@@ -5,7 +5,7 @@ var identity = []Mutant{
 		Old: "	for _, info := range s.n.roster.all() {\n",
 		New: "	for _, m := range s.n.lan.Members() {\n		info, ok := s.n.cfg.serverOf(m)\n		if !ok {\n			continue\n		}\n"},
 	{Name: "forged-member-registered", What: "a member gets into the catalog without confirming itself", File: "node/duty/reconcile.go",
-		Old: "	if cmd == nil || !r.roster.Confirmed(m) {\n", New: "	if cmd == nil {\n"},
+		Old: "confirmed := r.roster.Confirmed(m);", New: "confirmed := true;"},
 	{Name: "start-forgets-agents", What: "a server that has just started removes the nodes that it has not met yet",
 		File: "node/duty/reconcile.go", Old: "	case absence == swim.Forgotten ||", New: "	case true ||"},
 	{Name: "health-by-exact-name", What: "the leader takes WEB1 and web1 for two nodes, and writes the health of both to one",

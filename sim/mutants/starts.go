@@ -7,6 +7,8 @@ var starts = []Mutant{
 	{Name: "unmet-node-fails-at-once", What: "after a power cut, an agent fails that starts a little after the servers",
 		Preset: "starts", File: "node/duty/reconcile.go",
 		Old: "	case absence == swim.Unheard && !reg.critical(node.Node):\n", New: "	case !reg.critical(node.Node):\n"},
+	{Name: "healthy-before-sync", What: "a host that returns from a partition is healthy before its agent has synced",
+		Preset: "starts", File: "node/duty/reconcile.go", Old: "	case confirmed && (synced || waited):\n", New: "	case confirmed:\n"},
 	{Name: "adopted-status-lasts", What: "a check without a result keeps the status from before its agent's start",
 		Preset: "starts", File: "node/local/resume.go", Old: "l.now+firstResultWait)", New: "l.now+time.Hour)"},
 	{Name: "services-before-node-checks", What: "a drained node's services return to the catalog before its checks",

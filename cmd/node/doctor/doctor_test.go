@@ -177,6 +177,8 @@ func faulty(t *testing.T) map[string]struct {
 		"maintenance":      service("The service db is in maintenance", `"Status":"maintenance"`),
 		"node-failing": one(`The node n1 fails. See the check "disk" on n1.`, verdicts, `"Nodes":[]`,
 			`"Nodes":[{"Name":"n1","Status":"critical","Reason":{"Node":"n1","Check":"disk"}}]`),
+		"member-unconfirmed": one("x1 is alive in gossip, but does not respond to the servers of dc1 at 172.17.0.2:8301.",
+			configuration, `{"Servers"`, `{"Unconfirmed":{"Count":1,"Members":[{"Node":"x1","Address":"172.17.0.2:8301"}]},"Servers"`),
 		"services-unchecked": one("The services were not checked: a runs an earlier release.", verdicts,
 			sound(t, "a")[verdicts], "404"),
 		"key-refused":         reports("key-refused", gone("b", "c")...),

@@ -122,7 +122,8 @@ var rules = []rule{
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
 		each(blocked(node.NotBootstrapped)), nil,
 		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join. " +
-			"Open the server port (TCP, 8300) between them."},
+			"Open the server port (TCP, 8300) between them. Each must advertise an address at which the others reach " +
+			"its gossip port (UDP and TCP, 8301): see advertise_addr."},
 	{"no-server", Problem, "A client agent knows no server, or all servers have left.",
 		each(blocked(node.NoServer)), nil,
 		"Start the servers. Then run 'PROGRAM join ADDRESS' on the client agent, or set retry_join."},
@@ -187,6 +188,7 @@ var rules = []rule{
 		"Pass a token with node:read for all nodes in -token, to see whether it has healthy instances elsewhere."},
 	{"node-failing", Warning, "A check of a node that is not a failed server fails.", failingNodes, nil,
 		"DNS omits the node's services. Repair it, or run 'PROGRAM force-leave NAME' if it is gone for good."},
+	unconfirmedRule,
 	wanKeyRule,
 	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
 		"or the primary was never joined.", unexplainedDatacenters, nil,

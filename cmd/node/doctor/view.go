@@ -62,7 +62,8 @@ type view struct {
 	limits  []entry.RateLimit
 	history history
 	upgrade endpoint.Upgrade
-	// handshakes and clientLimits stay empty at an agent of an earlier release.
+	// handshakes, clientLimits and unconfirmed stay empty at an agent of an earlier release.
+	unconfirmed  endpoint.Unconfirmed
 	handshakes   []endpoint.Handshake
 	clientLimits []entry.RequestLimit
 	// ahead is how far the agent's clock is ahead of the one here, to within the time that the answer took.
@@ -170,6 +171,9 @@ func look(ctx context.Context, address string, api API) *view {
 		delete(paths, keyrings) // there is none, which would be an error in the agent's log
 	}
 	all.Go(func() { v.upgrade = readUpgrade(ctx, api, url.Values{}) })
+	if v.leader != "" {
+		all.Go(func() { v.unconfirmed = readUnconfirmed(ctx, api) })
+	}
 	var mu sync.Mutex
 	for path, to := range paths {
 		all.Go(func() {

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"concord/node/duty"
+	"concord/swim"
+	"concord/wire"
+)
+
+// maxUnconfirmed bounds the members that a log line, a reply or the metrics name.
+const maxUnconfirmed = 10
+
+// Unconfirmed names the live members that have not responded to this agent for some ten seconds. Each agent asks the
+// servers, and the leader also asks each member whose health it has to write.
+func (n *Node) Unconfirmed() wire.Unconfirmed { return firstUnconfirmed(n.lan.Unconfirmed()) }
+
+func firstUnconfirmed(all []swim.Member) wire.Unconfirmed {
+	u := wire.Unconfirmed{Count: uint64(len(all))}
+	for _, m := range all[:min(len(all), maxUnconfirmed)] {
+		u.Members = append(u.Members, wire.UnconfirmedMember{Node: m.Name, Address: m.Addr.String()})
+	}
+	return u
+}
+
+func nameUnconfirmed(u wire.Unconfirmed) string {
+	var names []string
+	for _, m := range u.Members {
+		names = append(names, m.Node+" at "+m.Address)
+	}
+	return strings.Join(names, ", ")
+}
+
+// leaderConfiguration is the Raft configuration, with the members that the leader cannot confirm.
+func (s *server) leaderConfiguration() *wire.Reply {
+	reply := s.configuration()
+	if u := s.n.Unconfirmed(); u.Count > 0 {
+		reply.Unconfirmed = &u
+	}
+	return reply
+}
+
+// unconfirmedServers is the Blocker of a bootstrap for which servers do not count. It is zero if all have responded.
+func (n *Node) unconfirmedServers(facts []any) Blocker {
+	var servers []swim.Member
+	for _, m := range n.lan.Unconfirmed() {
+		if _, server := n.cfg.serverOf(m); server {
+			servers = append(servers, m)
+		}
+	}
+	if len(servers) == 0 {
+		return Blocker{}
+	}
+	return Blocker{NotBootstrapped, "a server does not count for the bootstrap, because it does not respond at the " +
+		"address that it advertises", wire.UnconfirmedRemedy, append(facts, "unconfirmed", nameUnconfirmed(firstUnconfirmed(servers)))}
+}
+
+// unconfirmedLog is the duty by which the leader logs the members that it cannot confirm: soon after they have
+// changed, and once a minute while there are any.
+type unconfirmedLog struct {
+	timer
+	s      *server
+	told   string
+	toldAt time.Duration
+}
+
+// unconfirmedSpacing is the least time between two such lines.
+const unconfirmedSpacing = 5 * time.Second
+
+func (u *unconfirmedLog) lead(leadership) { u.onGossip() }
+func (u *unconfirmedLog) follow()         { u.at, u.told = never, "" }
+
+func (u *unconfirmedLog) onGossip() {
+	if u.s.leads() {
+		u.by(max(u.s.n.now+duty.ReconcileDelay, u.toldAt+unconfirmedSpacing))
+	}
+}
+
+func (u *unconfirmedLog) tick() {
+	n := u.s.n
+	list := n.Unconfirmed()
+	if u.at = never; list.Count == 0 {
+		u.told = ""
+		return
+	}
+	if state := fmt.Sprint(list); state != u.told || n.now >= u.toldAt+reportEvery {
+		u.told, u.toldAt = state, n.now
+		n.log(Warn, "server", "a member is alive in gossip, but does not respond to the servers at the address that it "+
+			"advertises: "+wire.UnconfirmedRemedy, "members", nameUnconfirmed(list), "count", list.Count)
+	}
+	u.at = u.toldAt + reportEvery
+}
