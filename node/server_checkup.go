@@ -29,6 +29,9 @@ type checkup struct {
 	hasLeader bool
 	follows   time.Duration // since when it has reported a leader
 
+	// The longest wait for its disk that it has reported lately, and when it last reported one of that order.
+	longestWait, waitedAt time.Duration
+
 	asked    time.Duration
 	asking   bool
 	answered bool          // at least once
@@ -49,6 +52,8 @@ const (
 	checkupInterval = 2 * time.Second
 	// recheckInterval is that time while the leader waits for a follower to recover.
 	recheckInterval = 250 * time.Millisecond
+	// stallMemory is for how long a stall of a server's disk counts against it as a leader.
+	stallMemory = time.Minute
 )
 
 func newCheckups(s *server) *checkups {
@@ -101,10 +106,10 @@ func (k *checkups) tick() {
 	s.diskWatch.probe()
 	s.applyWatch.check(s)
 	s.repair.check()
-	st := s.raft.Status()
+	st, wary := s.raft.Status(), s.diskWatch.isStalling()
 	for _, f := range st.Followers {
 		p := k.of(f.ID)
-		if p.noteMatch(now, f.Match, f.Match < st.LastIndex && s.answers(f)); s.answers(f) && s.isAiling(p) {
+		if p.noteMatch(now, f.Match, f.Match < st.LastIndex && s.answers(f)); s.answers(f) && (wary || s.isAiling(p)) {
 			k.ask(f.ID)
 		}
 	}
@@ -172,10 +177,21 @@ func (p *checkup) note(asked, now, heartbeat time.Duration, resp *wire.Response)
 		return
 	}
 	p.condition, p.fresh = *resp.Reply.Condition, max(0, asked-resp.LastContact)
+	if wait, before := p.condition.DiskWait, p.recentDiskWait(now); 2*wait >= before {
+		p.longestWait, p.waitedAt = max(wait, before), now
+	}
 	// During an election all states age, through no fault of theirs. The new leader needs two heartbeats to confirm them.
 	if resp.KnownLeader && (now-p.follows > 2*heartbeat || resp.LastContact < max(p.age, forward.MaxAge)) {
 		p.age = resp.LastContact
 	}
+}
+
+// recentDiskWait is the longest wait for its disk that the server has reported lately; 0: it tells none.
+func (p *checkup) recentDiskWait(now time.Duration) time.Duration {
+	if now-p.waitedAt >= stallMemory {
+		return 0
+	}
+	return p.longestWait
 }
 
 // responds tells whether the link to the server works. One lost question does not count.

@@ -76,14 +76,19 @@ func (s *server) successor(eligible func(raft.ID) bool) raft.ID {
 		return ""
 	}
 	// A delay may be the beginning of a stall. Short ones are usual, and make no difference.
+	usual := maxLag * s.n.cfg.Raft.HeartbeatInterval
 	delay := func(f raft.FollowerStatus) time.Duration {
 		p := s.checkups.of(f.ID)
 		longest := max(p.age, p.condition.DiskWait, p.condition.ApplyWait, s.n.now-f.LastContact)
-		return longest.Truncate(maxLag * s.n.cfg.Raft.HeartbeatInterval)
+		return longest.Truncate(usual)
+	}
+	stalled := func(f raft.FollowerStatus) time.Duration {
+		return s.checkups.of(f.ID).recentDiskWait(s.n.now).Truncate(usual)
 	}
 	cuts := func(f raft.FollowerStatus) int { return len(s.checkups.of(f.ID).condition.Unreachable) }
 	return slices.MinFunc(voters, func(a, b raft.FollowerStatus) int {
-		return cmp.Or(cmp.Compare(delay(a), delay(b)), cmp.Compare(cuts(a), cuts(b)), cmp.Compare(b.Match, a.Match))
+		return cmp.Or(cmp.Compare(delay(a), delay(b)), cmp.Compare(cuts(a), cuts(b)), cmp.Compare(stalled(a), stalled(b)),
+			cmp.Compare(b.Match, a.Match))
 	}).ID
 }
 

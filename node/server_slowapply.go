@@ -47,6 +47,10 @@ func (w *applyWatch) check(s *server) {
 	if s.repair.isStateless() { // it waits on purpose
 		return
 	}
+	if s.diskWatch.owed() > 0 && s.raft.Status().StableIndex <= s.applied { // the entry waits for the disk: see diskWatch
+		w.overtaken = 0
+		return
+	}
 	fresher := func(id raft.ID) bool { return s.checkups.of(id).fresh > w.since }
 	if w.overtaken == 0 {
 		if slices.ContainsFunc(s.config.VoterIDs(), fresher) {

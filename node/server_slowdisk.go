@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"concord/raft"
 	"concord/replica/stall"
 )
 
@@ -68,12 +69,27 @@ func (w *diskWatch) written() {
 	w.writing()
 }
 
+// isStalling tells whether a handover may soon be due. The leader must then know whether the other disks stall too.
+func (w *diskWatch) isStalling() bool {
+	return w.owed() >= w.patience()/2 && w.owed() < maxStay*w.patience()
+}
+
+// maxStay is for how many times its patience a leader stays because the other disks have stalled lately. They work now,
+// and its own may never again.
+const maxStay = 4
+
+// hasBetterDisk tells whether a server's disk has lately waited less than half as long as this one does. The margin is
+// wide, because a checkup seldom sees the end of a stall.
+func (w *diskWatch) hasBetterDisk(id raft.ID) bool {
+	return w.owed() >= min(2*w.s.checkups.of(id).recentDiskWait(w.s.n.now), maxStay*w.patience())
+}
+
 // mayHandOver tells whether another voter should lead. The disks of all may be stuck. So while no entry waits,
 // the others get the time to probe theirs, and to report the result.
 func (w *diskWatch) mayHandOver() bool {
 	pending := w.s.log.Pending
 	idle := len(pending) == 1 && pending[0].LastIndex == 0
-	return (!idle || w.owed() >= w.s.maxSilence()+2*(checkupInterval+recheckInterval)) && w.s.successor(anyVoter) != ""
+	return (!idle || w.owed() >= w.s.maxSilence()+2*(checkupInterval+recheckInterval)) && w.s.successor(w.hasBetterDisk) != ""
 }
 
 // tick checks the oldest write. While that is stuck, a leader offers its place to another voter, again and again. The
@@ -85,7 +101,7 @@ func (w *diskWatch) tick() {
 		s.n.log(Error, "raft", "a write to the raft log has not completed: is the disk stuck?",
 			"for", s.n.now-oldest, "leader", s.leads())
 	}
-	if handOver && s.handOver(anyVoter) {
+	if handOver && s.handOver(w.hasBetterDisk) {
 		s.n.log(Warn, "raft", "transferring leadership because of the stuck disk")
 	}
 }

@@ -76,7 +76,7 @@ func TestLargeWriteMayTakeLongerButAFloodHidesNoStall(t *testing.T) {
 	c.pass(patience + 200*time.Millisecond)
 	require.False(t, leader.said(stuckDisk))
 	c.pass(300 * time.Millisecond)
-	require.True(t, leader.said("transferring leadership because of the stuck disk"))
+	require.True(t, leader.said(handedOver))
 }
 
 // The followers' disks do not complete their large entries, and the connections for entries carry nothing more.
@@ -121,6 +121,78 @@ func TestAnIdleLeaderStaysWhileAllDisksHang(t *testing.T) {
 			h.stuck = true
 		}
 		c.pass(20 * time.Second)
-		require.False(t, leader.said("transferring leadership because of the stuck disk"), phase)
+		require.False(t, leader.said(handedOver), phase)
+	}
+}
+
+const handedOver = "transferring leadership because of the stuck disk"
+
+// stall makes some disks stuck for a time, under a load of writes.
+func (c *cluster) stall(d time.Duration, hosts ...*host) {
+	for _, h := range hosts {
+		h.stuck = true
+	}
+	c.writeFor(d)
+	for _, h := range hosts {
+		h.stuck = false
+		h.write()
+	}
+}
+
+func TestALeaderStaysIfTheOtherDisksStallAsBadly(t *testing.T) {
+	t.Parallel()
+	for phase := range 8 {
+		c := newIdleCluster(t, 3)
+		c.pass(time.Duration(phase) * checkupInterval / 8)
+		leader := c.boss()
+		c.stall(5*time.Second, c.hosts...)
+		require.False(t, leader.said(handedOver), "all at once, phase %d", phase)
+		c.pass(2 * stallMemory)
+		for _, h := range append(c.besides(leader), leader) {
+			c.stall(4*time.Second, h)
+			c.writeFor(5 * time.Second)
+		}
+		require.True(t, leader.said(stuckDisk))
+		require.False(t, leader.said("is the state machine stuck?"))
+		require.False(t, leader.said(handedOver), "one after the other, phase %d", phase)
+		require.Same(t, leader, c.boss())
+	}
+}
+
+func TestALeaderHandsOverToTheBetterDisk(t *testing.T) {
+	t.Parallel()
+	for worse := range 2 {
+		c := newIdleCluster(t, 3)
+		leader := c.boss()
+		others := c.besides(leader)
+		c.stall(4*time.Second, others[worse])
+		c.writeFor(5 * time.Second)
+		c.stall(4*time.Second, leader)
+		require.Same(t, others[1-worse], c.boss())
+	}
+}
+
+func TestEarlierStallsOfOthersKeepNoStuckLeader(t *testing.T) {
+	t.Parallel()
+	for name, s := range map[string]struct {
+		theirs, ago, own time.Duration
+		silent           bool
+	}{
+		"theirs were shorter":     {theirs: time.Second, ago: 5 * time.Second, own: 4 * time.Second},
+		"theirs were long ago":    {theirs: 4 * time.Second, ago: stallMemory + 5*time.Second, own: 4 * time.Second},
+		"its own does not end":    {theirs: 30 * time.Second, ago: 5 * time.Second, own: 13 * time.Second},
+		"they do not tell theirs": {theirs: 4 * time.Second, ago: 5 * time.Second, own: 4 * time.Second, silent: true},
+	} {
+		c := newIdleCluster(t, 3)
+		leader := c.boss()
+		c.intercept = func(_, to *host, e transport.Envelope) bool {
+			return s.silent && to == leader && e.Class == transport.RPC
+		}
+		for _, h := range c.besides(leader) {
+			c.stall(s.theirs, h)
+		}
+		c.writeFor(s.ago)
+		c.stall(s.own, leader)
+		require.True(t, leader.said(handedOver), name)
 	}
 }
