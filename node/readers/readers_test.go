@@ -50,6 +50,11 @@ func TestOthersOvertakeAFlood(t *testing.T) {
 		s.Add(other)
 		next := []*node.ReadTask{s.Done(flood, time.Second), s.Done(flood, time.Second)}
 		require.True(t, next[0] == other || next[1] == other, name)
+		served := 2 // the first of the flood, and one of those two
+		for task := s.Done(next[1], time.Second); task != nil; task = s.Done(task, time.Second) {
+			served++
+		}
+		require.Equal(t, 100, served, name)
 	}
 }
 
@@ -80,6 +85,11 @@ func TestAFullQueueRefusesTheFlooder(t *testing.T) {
 	_, refused := s.Add(read("b", flood.Query))
 	require.Same(t, flood, refused)
 	require.Equal(t, wire.Busy, refused.Response.Code)
+	served := 0
+	for task := s.Done(flood, time.Second); task != nil; task = s.Done(task, time.Second) {
+		served++
+	}
+	require.Equal(t, MaxQueued, served, "only one was refused")
 }
 
 func TestEstimatesAreBounded(t *testing.T) {
