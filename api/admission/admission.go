@@ -88,6 +88,7 @@ var (
 		"Time that a request waited because this agent had too many under way. Those that did not wait are left out.")
 
 	errOverloaded = errors.New("too many requests are waiting at this agent, try again")
+	errEvicted    = errors.New("the request is too slow, and this agent needs its memory for other requests: try again")
 	errNoMemory   = errors.New("no memory for the response")
 	errClosed     = errors.New("the agent is shutting down")
 
@@ -115,7 +116,7 @@ func (l *Limits) until(deadline time.Duration, err error) (time.Duration, error)
 // refusal is the response to a request whose wait has failed.
 func refusal(err error) *wire.Response {
 	switch {
-	case errors.Is(err, errOverloaded):
+	case errors.Is(err, errOverloaded), errors.Is(err, errEvicted):
 		return &wire.Response{Code: wire.Busy, Err: err.Error()}
 	case errors.Is(err, errNoMemory):
 		return &wire.Response{Code: wire.Busy, Err: NoMemory}

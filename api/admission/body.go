@@ -37,8 +37,7 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 	w := writer{limits: l, budget: &l.largeWrites[to], client: from.Client, unread: true, clock: r.clock, delayed: r.delayed}
 	s, b := newSlot(w.budget.Budget, &from, uploadLease), &body{limits: l, client: from.Client}
 	// All uploads come in at this agent, so the first shares go by size. A crowd of large ones then delays no small one.
-	b.Caller, b.Holder = from.Name(), b
-	b.Caller[0] = strconv.Itoa(bits.Len(uint(size)))
+	b.Caller, b.Class, b.Holder = from.Name(), strconv.Itoa(bits.Len(uint(size))), b
 	r.slot.release()
 	r.slot, r.body = s, b
 	err := w.acquire(ctx, s.of, &s.Claim, WriteCost+size)
@@ -53,7 +52,7 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 	u := &upload{ctx: ctx, of: l.Bodies, body: b, source: source, received: LargeBody, limit: size, charged: size}
 	size = read(u)
 	if u.end(); !l.Bodies.Renew(&b.Claim, size, 0) {
-		return refusal(errOverloaded)
+		return refusal(errEvicted)
 	}
 	s.of.Renew(&s.Claim, WriteCost+size, shortLease)
 	// The upload is the client's own time.
@@ -61,7 +60,7 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 	return nil
 }
 
-// body is the memory of a large body. It is a budget.Holder.
+// body is the memory of a large body. It is a budget.Mover.
 type body struct {
 	budget.Claim
 	limits *Limits
@@ -71,6 +70,8 @@ type body struct {
 	deadline time.Time // of the present wait for the client or another datacenter; zero: there is none
 	abandon  func()    // ends the wait for the datacenter, or for more memory
 	evicted  bool
+	pace     Pace      // of the upload, when the present wait began
+	reading  time.Time // when that was; zero: the upload does not wait
 }
 
 // beginWait notes a wait that an eviction can end. It fails if the body has been evicted already, which happens when
@@ -79,16 +80,24 @@ func (b *body) beginWait(patience time.Duration, abandon func()) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.evicted {
-		return errOverloaded
+		return errEvicted
 	}
 	b.deadline, b.abandon = time.Now().Add(patience), abandon
 	return nil
 }
 
+// beginRead is beginWait for the client, or for the memory to read more.
+func (b *body) beginRead(pace Pace, abandon func()) error {
+	b.mu.Lock()
+	b.pace, b.reading = pace, time.Now()
+	b.mu.Unlock()
+	return b.beginWait(maxUploadLag-pace.Lag, abandon)
+}
+
 func (b *body) endWait() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.deadline, b.abandon = time.Time{}, nil
+	b.deadline, b.reading, b.abandon = time.Time{}, time.Time{}, nil
 }
 
 // sendRemote sends the body's write to another datacenter.
@@ -119,9 +128,22 @@ func (b *body) overdue() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.deadline.IsZero() {
-		return readerStalled(b.client)
+		return paceOf(b.client).Lag - maxReaderLag
 	}
 	return time.Since(b.deadline)
+}
+
+// Speed counts a wait for more memory as the client's, so that bodies that wait for each other come to stand still.
+func (b *body) Speed() (part float64, moves bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case !b.reading.IsZero():
+		return b.pace.Add(time.Since(b.reading), 0).speed()
+	case b.deadline.IsZero():
+		return paceOf(b.client).speed()
+	}
+	return 0, false
 }
 
 func (b *body) Evict() bool {

@@ -50,7 +50,7 @@ func TestAnEvictedUploadBeginsNoOtherWait(t *testing.T) {
 						assert.Error(t, err)
 						return value
 					})
-					assert.Equal(t, refusal(errOverloaded), resp)
+					assert.Equal(t, refusal(errEvicted), resp)
 				})
 				assert.Equal(t, lateSuccess, a.awaitEviction(t))
 			})

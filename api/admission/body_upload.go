@@ -16,7 +16,7 @@ type upload struct {
 	of       *blocking.Budget
 	body     *body
 	source   io.Reader
-	lag      time.Duration
+	pace     Pace
 	received int
 	limit    int
 
@@ -32,13 +32,13 @@ func (u *upload) Read(p []byte) (int, error) {
 	if err := u.charge(min(u.received+len(p), u.limit)); err != nil {
 		return 0, err
 	}
-	if err := u.body.beginWait(maxUploadLag-u.lag, nil); err != nil {
+	if err := u.body.beginRead(u.pace, nil); err != nil {
 		return 0, err
 	}
 	begun := time.Now()
 	// A read of chunks may not return until it is full, and its progress would be unseen for too long.
 	n, err := u.source.Read(p[:min(len(p), minRate)])
-	u.received, u.lag = u.received+n, AddLag(u.lag, time.Since(begun), n)
+	u.received, u.pace = u.received+n, u.pace.Add(time.Since(begun), n)
 	return n, err
 }
 
@@ -55,7 +55,7 @@ func (u *upload) charge(buffer int) error {
 	}
 	ctx, cancel := context.WithCancel(u.ctx)
 	defer cancel()
-	if err := u.body.beginWait(maxUploadLag-u.lag, cancel); err != nil {
+	if err := u.body.beginRead(u.pace, cancel); err != nil {
 		return err
 	}
 	err := u.of.Acquire(ctx, &u.body.Claim, buffer-u.charged)

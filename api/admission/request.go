@@ -19,25 +19,16 @@ type Caller struct {
 // Name is the caller in a fair queue.
 func (c *Caller) Name() fair.Caller { return fair.Caller{c.Agent, c.Address, c.Token, c.Datacenter} }
 
-// Client is the connection of a request. Any goroutine may call Lag and Disconnect.
+// Client is the connection of a request. Any goroutine may call Pace and Disconnect.
 type Client interface {
-	// Lag is how far the client is behind in reading its response (see AddLag).
-	Lag() time.Duration
-	// Disconnect closes the connection.
+	// Pace is how well the client keeps up in reading its response.
+	Pace() Pace
+	// Disconnect closes the connection because others need its memory, and logs that.
 	Disconnect()
 	// Queued notes that a write waits at the agent until end is called, so that its client is not late.
 	Queued() (end func())
 	// Gone reports whether the client of a queued write has hung up. unread is how long its body has been left unread.
 	Gone(unread time.Duration) bool
-}
-
-// minRate is how many bytes a second a client must send or read to keep memory that others are waiting for.
-const minRate = 100 << 10
-
-// AddLag returns a client's lag after it took some time to transfer n bytes. Only time spent waiting for the client
-// counts, and an earlier burst earns it no credit.
-func AddLag(lag, took time.Duration, n int) time.Duration {
-	return max(0, lag+took-time.Duration(n)*time.Second/minRate)
 }
 
 // Request is what one request holds. Its zero value is ready for use, and it may be copied only while it holds nothing.
@@ -69,10 +60,21 @@ func (r *Request) Release() {
 	if r.body != nil {
 		r.body.limits.Bodies.Release(&r.body.Claim)
 	}
-	for ref := r.held; ref != nil; ref = ref.older {
-		ref.release()
-	}
+	r.DropSince(Mark{})
 	*r = Request{}
+}
+
+// Mark tells which parts of a response a request held at one time.
+type Mark struct{ newest *reference }
+
+// Mark is for DropSince.
+func (r *Request) Mark() Mark { return Mark{r.held} }
+
+// DropSince frees the parts of the response that were charged after a mark.
+func (r *Request) DropSince(m Mark) {
+	for ; r.held != m.newest; r.held = r.held.older {
+		r.held.release()
+	}
 }
 
 // slot is a claim on a budget of work. Slots are pooled, so that an uncontended request allocates nothing.

@@ -33,7 +33,7 @@ type responses struct {
 	outcomes sharedOutcomes
 }
 
-// sharedValue is charged once, to its first caller, however many clients read it. It is a budget.Holder.
+// sharedValue is charged once, to its first caller, however many clients read it. It is a budget.Mover.
 type sharedValue struct {
 	budget.Claim
 	limits  *Limits
@@ -144,11 +144,23 @@ func (v *sharedValue) leastStalled() time.Duration {
 	}
 	least := time.Duration(math.MaxInt64)
 	for ref := range v.readers {
-		if least = min(least, readerStalled(ref.client)); least <= 0 {
+		if least = min(least, paceOf(ref.client).Lag-maxReaderLag); least <= 0 {
 			break
 		}
 	}
 	return least
+}
+
+// Speed is that of all readers together.
+func (v *sharedValue) Speed() (sum float64, anyMoves bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for ref := range v.readers {
+		if part, moves := paceOf(ref.client).speed(); moves {
+			sum, anyMoves = sum+part, true
+		}
+	}
+	return sum, anyMoves
 }
 
 // Evict declines if a reader has just joined or caught up, because the value then stays in memory.
@@ -163,11 +175,4 @@ func (v *sharedValue) Evict() bool {
 		ref.client.Disconnect()
 	}
 	return true
-}
-
-func readerStalled(c Client) time.Duration {
-	if c == nil {
-		return 0
-	}
-	return c.Lag() - maxReaderLag
 }

@@ -26,16 +26,17 @@ type question struct {
 }
 
 // Fetch calls do for the data of a response, and charges that until Release. If it was large the last time, the memory
-// is reserved first. If it is large unexpectedly and does not fit, Fetch drops it, waits, and calls do again.
+// is reserved first. If it is large unexpectedly and does not fit, Fetch drops it, waits, and calls do again,
+// with a request that does not block.
 func (l *Limits) Fetch(ctx context.Context, r *Request, from Caller, path string, req *wire.Request,
-	do func() *wire.Response) *wire.Response {
+	do func(*wire.Request) *wire.Response) *wire.Response {
 	all, key := &l.responses, question{path: path}
 	if req.Read != nil && req.Read.MinIndex == 0 {
 		key.query = reflect.TypeOf(req.Read.Query)
 	}
 	size := all.lastSize(key)
 	if size == 0 {
-		resp := do()
+		resp := do(req)
 		if resp.Answer == nil {
 			return resp
 		}
@@ -44,13 +45,14 @@ func (l *Limits) Fetch(ctx context.Context, r *Request, from Caller, path string
 		if all.noteSize(key, size); l.Hold(r, from, value, size) {
 			return resp
 		}
+		req = withoutWait(req)
 	}
 	reserved := newSlot(l.Responses, &from, 0)
 	defer reserved.release()
 	if err := l.reserve(ctx, r, &reserved.Claim, size); err != nil {
 		return refusal(err)
 	}
-	resp := do()
+	resp := do(req)
 	if all.outcomes.note(ctx, l.now(), resp.Code); resp.Answer == nil {
 		return resp
 	}
@@ -62,6 +64,16 @@ func (l *Limits) Fetch(ctx context.Context, r *Request, from Caller, path string
 		})
 	}
 	return resp
+}
+
+// withoutWait is for a query whose wait is over. Another wait would keep its reservation from all others.
+func withoutWait(req *wire.Request) *wire.Request {
+	again := *req
+	if again.Seen, again.Wait = 0, 0; req.Read != nil {
+		read := *req.Read
+		again.Read, read.MinIndex, read.Wait = &read, 0, 0
+	}
+	return &again
 }
 
 func (l *Limits) reserve(ctx context.Context, r *Request, c *budget.Claim, size int) error {

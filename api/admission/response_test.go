@@ -18,7 +18,7 @@ func (a *agent) list(t *testing.T, c Client, took time.Duration) *wire.Response 
 	defer r.Release()
 	defer time.Sleep(took)
 	req := &wire.Request{Read: &wire.Read{Query: &catalog.KVListQuery{}}}
-	return a.Fetch(t.Context(), &r, Caller{Client: c}, "", req, func() *wire.Response {
+	return a.Fetch(t.Context(), &r, Caller{Client: c}, "", req, func(*wire.Request) *wire.Response {
 		time.Sleep(took)
 		return &wire.Response{Answer: &catalog.Answer{Next: "b"}}
 	})
@@ -63,9 +63,9 @@ type catchingUp struct {
 	once sync.Once
 }
 
-func (c *catchingUp) Lag() time.Duration {
+func (c *catchingUp) Pace() Pace {
 	defer c.once.Do(func() { c.lag.Store(0) })
-	return c.fakeClient.Lag()
+	return c.fakeClient.Pace()
 }
 
 func TestAReaderThatEscapesAnEvictionIsEvictedWhenItLagsAgain(t *testing.T) {

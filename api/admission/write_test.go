@@ -22,6 +22,13 @@ var (
 	healthy = respondAfter(10*time.Millisecond, wire.OK)
 )
 
+// count adds up the successes.
+func count(successes *atomic.Int64, resp *wire.Response) {
+	if resp.Code == wire.OK {
+		successes.Add(1)
+	}
+}
+
 func (a *agent) bystander(t *testing.T) time.Duration {
 	return timed(func() { assert.Equal(t, wire.OK, a.put("bystander", newClient(0), large, healthy).Code) })
 }
@@ -30,12 +37,15 @@ func TestSlowUploadsHoldBoundedMemoryAndKeepNobodyOut(t *testing.T) {
 	t.Parallel()
 	withAgent(t, func(t *testing.T, a *agent) {
 		a.crowd(1, func() { assert.Equal(t, wire.OK, a.put("modest", newClient(time.Minute), large, healthy).Code) })
-		a.crowd(400, func() { a.put("flooder", newClient(10*time.Second), large, healthy) })
+		var stored atomic.Int64
+		a.crowd(400, func() { count(&stored, a.put("flooder", newClient(10*time.Second), large, healthy)) })
 		for range 2 {
 			time.Sleep(2 * time.Second)
 			assert.Equal(t, bodyMemory, a.Bodies.Used())
 			assert.Less(t, a.bystander(t), 100*time.Millisecond)
 		}
+		a.Wait()
+		assert.GreaterOrEqual(t, int(stored.Load()), bodyMemory/value-2, "those that fit are stored")
 	})
 }
 
@@ -80,18 +90,21 @@ func TestSlowChunkedUploadsAreChargedWhatTheyHold(t *testing.T) {
 			assert.LessOrEqual(t, a.Bodies.Used(), bodyMemory+value)
 		})
 		a.Wait()
-		assert.Positive(t, whole.Load(), "more than fit do not wait for each other")
+		assert.GreaterOrEqual(t, int(whole.Load()), bodyMemory/value, "more than fit do not wait for each other")
 	})
 }
 
 func TestSlowUploadsOfManyHostsHoldUpNoSmallerOne(t *testing.T) {
 	t.Parallel()
 	withAgent(t, func(t *testing.T, a *agent) {
+		var stored atomic.Int64
 		for i := range 600 {
-			a.Go(func() { a.put(strconv.Itoa(i/2), newClient(time.Minute), large, healthy) })
+			a.Go(func() { count(&stored, a.put(strconv.Itoa(i/2), newClient(time.Minute), large, healthy)) })
 		}
 		time.Sleep(3 * time.Second)
 		assert.Less(t, timed(func() { assert.True(t, a.upload("other", newClient(0), 100_000, 5)) }), 100*time.Millisecond)
+		a.Wait()
+		assert.GreaterOrEqual(t, int(stored.Load()), bodyMemory/value-2, "those that fit are stored")
 	})
 }
 
@@ -109,16 +122,16 @@ func TestAnEvictedWriteSaysThatItsOutcomeIsUnknown(t *testing.T) {
 	t.Parallel()
 	withAgent(t, func(t *testing.T, a *agent) {
 		a.Bodies.SetLimit(4 * value)
-		var evicted atomic.Int64
+		var evicted, stored atomic.Int64
 		a.crowd(4, func() {
 			resp := a.put("", newClient(0), wire.Request{Command: zeros, Datacenter: "far"}, respondAfter(time.Minute, wire.OK))
-			if resp.Code == wire.Unknown && strings.Contains(resp.Err, "outcome of the write is unknown") {
+			if count(&stored, resp); resp.Code == wire.Unknown && strings.Contains(resp.Err, "outcome of the write is unknown") {
 				evicted.Add(1)
 			}
 		})
 		assert.InDelta(t, maxRemoteWait, a.bystander(t), float64(100*time.Millisecond))
 		a.Wait()
-		assert.EqualValues(t, 1, evicted.Load())
+		assert.Equal(t, []int64{1, 3}, []int64{evicted.Load(), stored.Load()})
 	})
 }
 
@@ -188,7 +201,7 @@ func TestAnUncontendedWriteAllocatesNothing(t *testing.T) {
 	var r Request
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		r.Arrive()
-		l.Fetch(t.Context(), &r, Caller{}, "", req, func() *wire.Response {
+		l.Fetch(t.Context(), &r, Caller{}, "", req, func(req *wire.Request) *wire.Response {
 			return l.Send(t.Context(), &r, Caller{}, servers, req)
 		})
 		r.Release()

@@ -39,6 +39,13 @@ func refusalError(refusal *wire.Response) error {
 	return ErrorOf(refusal)
 }
 
+// Provisional returns a function that frees the results of all later reads. A handler that discards those calls it
+// before it waits.
+func (c *Call) Provisional() (drop func()) {
+	mark := c.held.Mark()
+	return func() { c.held.DropSince(mark) }
+}
+
 // ErrNoMemory is the error of a call for which Hold has failed.
 var ErrNoMemory = NewError(statusTooManyRequests, admission.NoMemory)
 

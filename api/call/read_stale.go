@@ -16,7 +16,12 @@ func (c *Call) SendRead(req *wire.Request) *wire.Response {
 		req.Read.Consistency = wire.Stale
 		return c.Send(req)
 	}
-	return c.pipeline.readWithin(c.ctx, c.staleLimit(c.maxStale()), req, c.sendUntil)
+	drop := c.Provisional()
+	return c.pipeline.readWithin(c.ctx, c.staleLimit(c.maxStale()), req,
+		func(ctx context.Context, req *wire.Request) *wire.Response {
+			drop() // an earlier response was too old, and this read may block
+			return c.sendUntil(ctx, req)
+		})
 }
 
 // staleLimit is all that readWithin needs of a call, because it may outlast that.

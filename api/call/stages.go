@@ -74,7 +74,7 @@ func (c *Call) Send(req *wire.Request) *wire.Response { return c.sendUntil(c.ctx
 // sendUntil is Send with a context that may end before the call's.
 func (c *Call) sendUntil(ctx context.Context, req *wire.Request) *wire.Response {
 	return c.pipeline.cfg.Limits.Fetch(ctx, &c.held, c.account(), c.name, req,
-		func() *wire.Response { return c.Do(ctx, req) })
+		func(req *wire.Request) *wire.Response { return c.Do(ctx, req) })
 }
 
 // Do sends a request whose result is not kept, such as a page of a snapshot. It implements Servers.

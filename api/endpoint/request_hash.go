@@ -26,6 +26,7 @@ func (q *request) awaitLocal(changed func() <-chan struct{}, read func() (any, e
 	defer q.throttle(time.Now())
 	timeout, end := time.NewTimer(q.call.Wait), time.Now().Add(q.call.Wait)
 	defer timeout.Stop()
+	drop := q.call.Provisional()
 	for late := false; ; {
 		next, looked := changed(), time.Now()
 		v, err := read()
@@ -41,6 +42,7 @@ func (q *request) awaitLocal(changed func() <-chan struct{}, read func() (any, e
 			q.call.Meta.Hash = hash
 			return v, nil
 		}
+		drop()
 		select {
 		case <-next: // the change may concern what the client does not see
 			sleep.For(q.ctx(), min(MinInterval-time.Since(looked), time.Until(end)))

@@ -94,8 +94,8 @@ type conn struct {
 	reading atomic.Bool
 	// handshaking tells that the connection is one for HTTPS, and that no request has come yet.
 	handshaking atomic.Bool
-	// lag is how far the client is behind in reading its response, without the write that is under way.
-	lag atomic.Int64
+	// pace is how well the client reads its response, without the write that is under way; nil: it keeps up.
+	pace atomic.Pointer[admission.Pace]
 	// queued counts its writes that wait for admission.
 	queued atomic.Int32
 	// gone tells that one was dropped because the client has hung up. net/http lingers before it closes the connection.
@@ -275,7 +275,7 @@ func (c *conn) write(p []byte) (n int, err error) {
 	for begun := clock(); ; {
 		c.startDeadline(c.of.within(c.of.write))
 		m, err := c.Conn.Write(p[n:min(len(p), n+pieceSize)])
-		c.lag.Store(int64(admission.AddLag(time.Duration(c.lag.Load()), c.lateFor(), m)))
+		c.setPace(c.paceAfter(m))
 		if n += m; err != nil || n == len(p) {
 			c.lateSince.Store(0)
 			return n, err
@@ -343,7 +343,7 @@ func connOf(r *http.Request) *conn {
 func (c *conn) begin(w http.ResponseWriter, r *http.Request) bool {
 	c.handshaking.Store(false)
 	c.lateSince.Store(0)
-	c.lag.Store(0)
+	c.pace.Store(nil)
 	if !c.takeSlot(r) {
 		refuseOfAddress(w)
 		c.startDeadline(linger)

@@ -138,7 +138,11 @@ func (h slotHolder) Stalled() time.Duration {
 }
 
 func (h slotHolder) Evict() bool {
-	h.c.Disconnect()
+	if h.c.idle.Load() || h.c.abandoned() { // no request is lost
+		_ = h.c.Conn.Close()
+	} else {
+		h.c.evict("agent.http: closed the connection of a late client, because its address has too many connections")
+	}
 	go h.c.releaseSlot() // the budget is locked
 	return true
 }

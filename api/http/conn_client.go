@@ -24,11 +24,37 @@ func (c *conn) caller() admission.Caller {
 	return admission.Caller{Agent: c.of.agent, Address: c.host, Client: c}
 }
 
-// Lag implements admission.Client.
-func (c *conn) Lag() time.Duration { return time.Duration(c.lag.Load()) + c.lateFor() }
+// Pace implements admission.Client.
+func (c *conn) Pace() admission.Pace { return c.paceAfter(0) }
+
+// paceAfter is the pace if the write that is under way ends now, with n bytes.
+func (c *conn) paceAfter(n int) (p admission.Pace) {
+	if before := c.pace.Load(); before != nil {
+		p = *before
+	}
+	return p.Add(c.lateFor(), n)
+}
+
+// setPace ignores a lag that is too short to matter, so that a usual response allocates nothing for it.
+func (c *conn) setPace(p admission.Pace) {
+	if p.Lag < time.Millisecond {
+		c.pace.Store(nil)
+		return
+	}
+	kept := p
+	c.pace.Store(&kept)
+}
 
 // Disconnect implements admission.Client. net/http notices, and ends the request.
-func (c *conn) Disconnect() { _ = c.Conn.Close() }
+func (c *conn) Disconnect() {
+	c.evict("agent.http: closed the connection of a slow client, because other requests need its memory")
+}
+
+// evict closes the connection for a budget. That is locked, so it must not wait for the log.
+func (c *conn) evict(message string) {
+	_ = c.Conn.Close()
+	go c.of.log.Warn(message, "from", c.host)
+}
 
 // Queued implements admission.Client.
 func (c *conn) Queued() (end func()) {

@@ -107,18 +107,23 @@ func TestSlowUploadsHoldUpNoWriteForLong(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := flood(&slowServers{fake: &fake{}}, 0, 0, nil)
-		rest, stop := io.Pipe()
+		pause, resume := io.Pipe()
+		value := strings.Repeat("x", endpoint.DefaultMaxValue)
 		for range 100 {
-			body := io.MultiReader(strings.NewReader(strings.Repeat("x", 2*promised)), rest)
+			body := io.MultiReader(strings.NewReader(value[:2*promised]), pause, strings.NewReader(value[2*promised:]))
 			r := httptest.NewRequest(http.MethodPut, "/v1/kv/a", body)
 			r.ContentLength = endpoint.DefaultMaxValue
-			a.clients.Go(func() { a.ServeHTTP(httptest.NewRecorder(), r) })
+			a.clients.Go(func() {
+				w := httptest.NewRecorder()
+				a.ServeHTTP(w, r)
+				assert.Equal(t, http.StatusOK, w.Code)
+			})
 		}
 		synctest.Wait()
 		w, took := a.put("/v1/kv/b", "", strings.Repeat("x", 100_000))
 		require.Equal(t, http.StatusOK, w.Code)
 		require.Less(t, took, 325*time.Millisecond)
-		require.NoError(t, stop.Close())
+		require.NoError(t, resume.Close())
 		a.clients.Wait()
 	})
 }
@@ -129,7 +134,10 @@ func TestWritesForADeadDatacenterHoldUpNoOtherForLong(t *testing.T) {
 		servers := &slowServers{fake: &fake{}, took: 5 * time.Second}
 		a, value := flood(servers, 0, 0, nil), strings.Repeat("x", endpoint.DefaultMaxValue)
 		for range 100 {
-			a.clients.Go(func() { a.put("/v1/kv/a?dc=other", "", value) })
+			a.clients.Go(func() {
+				w, _ := a.put("/v1/kv/a?dc=other", "", value)
+				assert.Equal(t, http.StatusOK, w.Code)
+			})
 		}
 		synctest.Wait()
 		w, took := a.put("/v1/kv/b", "", value)

@@ -21,10 +21,9 @@ import (
 // pieces at the pace of the slowest. So it goes on with one member, and the others get responses of their own.
 type broadcast struct {
 	s        *Server
-	conn     *conn // stands for all members, towards the agent's limits
+	conn     *conn // stands for all members, towards the agent's limits, with the address of the one that asks
 	seal     func() []*parked
 	separate func(p *parked, waits bool) // waits: for a change, as it asked
-	asker    string                      // the address of the client in whose name the handler runs
 
 	header   http.Header
 	status   int
@@ -72,7 +71,7 @@ func (b *broadcast) WriteHeader(status int) {
 	sealed := b.seal()
 	if status == http.StatusTooManyRequests { // the limit may be one for the asker alone
 		sealed = slices.DeleteFunc(sealed, func(p *parked) bool {
-			other := p.origin.Address != b.asker
+			other := p.origin.Address != b.conn.host
 			if other {
 				b.separate(p, true)
 			}
@@ -121,8 +120,7 @@ func (b *broadcast) canBuffer(size int) bool {
 	if len(b.members) < 2 || b.length >= 0 {
 		return false
 	}
-	from := b.conn.caller()
-	if from.Address = b.asker; !b.s.limits.HoldSpare(&b.held, from, 2*size) { // so the buffer grows
+	if !b.s.limits.HoldSpare(&b.held, b.conn.caller(), 2*size) { // so the buffer grows
 		return false
 	}
 	b.buffered = *bytes.NewBuffer(append(make([]byte, 0, 2*size), b.buffered.Bytes()...))
@@ -252,10 +250,11 @@ func (b *broadcast) each(size int, write func(*member)) {
 	}
 }
 
-// supervise gives the cohort the lag of the fastest member that is still reading. If the cohort is evicted, it closes
+// supervise gives the cohort the pace of the fastest member that is still reading. If the cohort is evicted, it closes
 // the connections of all those.
 func (b *broadcast) supervise() {
-	least := time.Duration(-1)
+	var best admission.Pace
+	found := false
 	for _, m := range b.members {
 		if !m.writing.Load() {
 			continue
@@ -263,9 +262,9 @@ func (b *broadcast) supervise() {
 		if b.evicted.Load() {
 			_ = m.own.Close()
 		}
-		if lag := m.own.Lag(); least < 0 || lag < least {
-			least = lag
+		if p := m.own.Pace(); !found || p.Lag < best.Lag {
+			best, found = p, true
 		}
 	}
-	b.conn.lag.Store(int64(max(0, least)))
+	b.conn.setPace(best)
 }

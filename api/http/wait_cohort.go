@@ -153,15 +153,16 @@ func (all *cohorts) run(g *cohort, ahead <-chan struct{}, read *parkedQuery) {
 	all.mu.Lock()
 	g.begun = true
 	all.mu.Unlock()
+	end := time.Now().Add(o.Wait)
 	out := newBroadcast(read.s, func() []*parked { return all.seal(g) }, func(p *parked, waits bool) {
 		own := *read
-		own.caller.Origin = p.origin
+		own.caller.Origin, own.options.Wait = p.origin, max(time.Until(end), time.Millisecond)
 		if !waits {
 			own.options.StopBlocking()
 		}
 		all.separate(p, own)
 	})
-	out.asker = read.caller.Origin.Address
+	out.conn.host = read.caller.Origin.Address
 	defer func() {
 		why := recover() // as net/http does
 		if why != nil {

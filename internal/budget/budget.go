@@ -9,6 +9,7 @@
 package budget
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -31,6 +32,9 @@ type Config struct {
 // Claim is one user's part of one budget. It must not be changed or copied while it holds or waits.
 type Claim struct {
 	Caller fair.Caller
+	// Class, if set, takes the place of the caller's agent in the queue, so that classes get equal shares. One claim of
+	// each class may exceed the limit: see relieve.
+	Class string
 	// Ticket orders the waiting claims of one caller. Equal ones keep the order of their arrival.
 	Ticket time.Duration
 	// Lease is how long after a grant the units may go to another claim; 0: never.
@@ -52,6 +56,13 @@ type Claim struct {
 // Held is the number of units that the claim is charged.
 func (c *Claim) Held() int { return c.held }
 
+// queueName is the claim's name in the fair queue.
+func (c *Claim) queueName() fair.Caller {
+	name := c.Caller
+	name[0] = cmp.Or(c.Class, name[0])
+	return name
+}
+
 // Budget is a limit with its holders and waiters.
 type Budget struct {
 	cfg       Config
@@ -62,10 +73,12 @@ type Budget struct {
 
 	queue          fair.Queue[*Claim]
 	oldest, newest *Claim // the waiters, in the order of their arrival
-	servedOverdue  bool   // the last grant was for that reason
+	servedOverdue  bool   // the last grant was out of turn
+	favored        *Claim // the waiter for which a moving holder was evicted; nil: there is none
 
 	nextExpiry   time.Duration // no lease ends before it
 	nextEviction time.Duration
+	moved        map[prefix]time.Duration // when the lagging holders of a host were last fast enough together
 }
 
 // New returns a budget of which nothing is used.
@@ -118,7 +131,7 @@ func (b *Budget) Acquire(now time.Duration, c *Claim, n int, granted func()) {
 	} else {
 		c.older.newer = c
 	}
-	b.queue.Insert(c.Caller, c, n, func(other *Claim) bool { return other.Ticket > c.Ticket })
+	b.queue.Insert(c.queueName(), c, n, func(other *Claim) bool { return other.Ticket > c.Ticket })
 	b.Tick(now)
 }
 
@@ -172,8 +185,7 @@ func (b *Budget) Tick(now time.Duration) {
 	}
 	if b.serve(now); b.oldest != nil && now >= b.evictionDue() {
 		b.nextEviction = now + evictionInterval
-		next, _ := b.head(now)
-		b.evictFor(next.wanted)
+		b.relieve(now)
 	}
 }
 
@@ -185,7 +197,10 @@ func (b *Budget) fits(used, n int) bool {
 }
 
 // head returns the waiter whose turn it is.
-func (b *Budget) head(now time.Duration) (_ *Claim, overdue bool) {
+func (b *Budget) head(now time.Duration) (_ *Claim, outOfTurn bool) {
+	if b.favored != nil {
+		return b.favored, true
+	}
 	if b.cfg.Overdue > 0 && !b.servedOverdue && b.Delay(now) >= b.cfg.Overdue {
 		return b.oldest, true
 	}
@@ -195,12 +210,12 @@ func (b *Budget) head(now time.Duration) (_ *Claim, overdue bool) {
 // serve gives the free units to those who wait.
 func (b *Budget) serve(now time.Duration) {
 	for b.oldest != nil {
-		c, overdue := b.head(now)
+		c, outOfTurn := b.head(now)
 		n, granted := c.wanted, c.granted
 		if !b.fits(b.used, n) {
 			return
 		}
-		if b.servedOverdue = overdue; overdue {
+		if b.servedOverdue = outOfTurn; outOfTurn {
 			b.withdraw(c)
 		} else {
 			b.unlink(b.queue.Pop())
@@ -211,11 +226,14 @@ func (b *Budget) serve(now time.Duration) {
 }
 
 func (b *Budget) withdraw(c *Claim) {
-	b.queue.Remove(c.Caller, func(other *Claim) bool { return other == c })
+	b.queue.Remove(c.queueName(), func(other *Claim) bool { return other == c })
 	b.unlink(c)
 }
 
 func (b *Budget) unlink(c *Claim) {
+	if b.favored == c {
+		b.favored = nil
+	}
 	if c.older == nil {
 		b.oldest = c.newer
 	} else {

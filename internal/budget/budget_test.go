@@ -114,6 +114,34 @@ func TestTheSlowestOfTheLargestCallerIsEvicted(t *testing.T) {
 	require.True(t, granted)
 }
 
+// mover is a user that is slow, but makes progress.
+type mover struct{ user }
+
+func (*mover) Speed() (float64, bool) { return 0.4, true }
+
+func TestAMovingHolderMakesWayOnlyForACallerThatHoldsMuchLess(t *testing.T) {
+	t.Parallel()
+	b, crowd := New(Config{Limit: 4, Exact: true}), make([]*mover, 4)
+	for i := range crowd {
+		m := &mover{user{stalled: time.Duration(4 - i)}}
+		m.Holder, crowd[i] = m, m
+		require.True(t, b.Try(0, &m.Claim, 1))
+	}
+	ended := func() []bool { return []bool{crowd[0].ended, crowd[1].ended, crowd[2].ended, crowd[3].ended} }
+	var own Claim
+	require.False(t, b.Seize(0, &Claim{}, 1))
+	require.False(t, b.Seize(0, &Claim{Caller: fair.Caller{"", "other"}}, 3))
+	b.Acquire(0, &own, 1, func() {})
+	require.Equal(t, make([]bool, 4), ended())
+
+	other := Claim{Caller: fair.Caller{"", "other"}}
+	b.Acquire(time.Second, &other, 1, func() {})
+	b.Tick(2 * time.Second)
+	require.Equal(t, []bool{false, false, false, true}, ended(), "it has lost the least")
+	b.Release(2*time.Second, &crowd[3].Claim)
+	require.Equal(t, []int{0, 1}, []int{own.Held(), other.Held()})
+}
+
 func TestOrderOfGrants(t *testing.T) {
 	t.Parallel()
 	for overdue, want := range map[time.Duration][]int{0: {3, 4, 2, 1, 0}, time.Second: {0, 3, 1, 4, 2}} {

@@ -21,11 +21,21 @@ type Holder interface {
 	Evict() bool
 }
 
+// Mover is a Holder that may be slow only because it shares a link with others of its host.
+type Mover interface {
+	Holder
+	// Speed is its rate since it has fallen behind, as a part of the rate that is demanded; 0 if it is not behind. moves
+	// is false if it stands still.
+	Speed() (part float64, moves bool)
+}
+
 // Seize adds n units to a claim that cannot wait, ahead of the queue. It evicts holders if need be, and counts their
 // units as free. It reports false if that is not enough.
 func (b *Budget) Seize(now time.Duration, c *Claim, n int) bool {
-	if !b.evictFor(n) {
-		return false
+	if !b.fits(b.used-b.leaving, n) {
+		if all := b.survey(now); !b.evictStalled(all, n) && !b.evictMoving(all, c, n) {
+			return false
+		}
 	}
 	b.grant(now, c, c.held+n)
 	return true
@@ -39,33 +49,79 @@ func (b *Budget) evictionDue() time.Duration {
 	return max(b.nextEviction, b.oldest.since+b.cfg.Grace)
 }
 
-// evictFor reports whether n units will be free once the evicted holders have left.
-func (b *Budget) evictFor(n int) bool {
+// relieve makes room for one waiter, in the way that costs others least.
+func (b *Budget) relieve(now time.Duration) {
+	next, _ := b.head(now)
+	all := b.survey(now)
+	if b.evictStalled(all, next.wanted) {
+		return
+	}
+	// The classes are few, so the excess is bounded. A small body then need not end a large one of its own caller.
+	for c := b.oldest; c != nil; c = c.newer {
+		if granted := c.granted; c.Class != "" && !all.classes[c.Class] {
+			n := c.wanted
+			b.withdraw(c)
+			b.grant(now, c, c.held+n)
+			granted()
+			b.serve(now)
+			return
+		}
+	}
+	// The waiter whose turn it is may belong to the crowd, and must not get what was taken for another.
+	moving := victim(all.staying, 0, all.rankMoving)
+	for c := b.oldest; moving != nil && c != nil; c = c.newer {
+		if all.yields(moving, c, c.wanted) {
+			b.favored = c
+			b.evictMoving(all, c, c.wanted)
+			b.serve(now)
+			return
+		}
+	}
+}
+
+// evictStalled reports whether n units will be free once the evicted holders have left.
+func (b *Budget) evictStalled(all *survey, n int) bool {
+	return b.evictUntil(all, n, func() *Claim { return victim(all.staying, 0, all.rankStalled) })
+}
+
+// evictMoving does the same with holders that are only slow, as far as they yield to a claim.
+func (b *Budget) evictMoving(all *survey, to *Claim, n int) bool {
+	return b.evictUntil(all, n, func() *Claim {
+		if c := victim(all.staying, 0, all.rankMoving); c != nil && all.yields(c, to, n) {
+			return c
+		}
+		return nil
+	})
+}
+
+func (b *Budget) evictUntil(all *survey, n int, choose func() *Claim) bool {
 	for !b.fits(b.used-b.leaving, n) {
-		c := victim(slices.DeleteFunc(slices.Clone(b.holders), func(c *Claim) bool { return c.evicted }), 0)
+		c := choose()
 		if c == nil {
 			return false
 		}
+		delete(all.slow, c)
 		if c.evicted = c.Holder.Evict(); c.evicted {
 			b.leaving += c.held
+			all.remove(c)
 		}
 	}
 	return true
 }
 
-// victim returns the slowest claim of the caller that holds most, among the callers that have a stalled one; nil: there
-// is none. Callers are compared level by level, so a host with many tokens is one host. One that holds less than the
-// average is spared, because it has not caused the shortage.
-func victim(claims []*Claim, level int) *Claim {
-	if level == len(fair.Caller{}) {
-		return slowest(claims)
+// victim returns the claim with the highest rank of the caller that holds most, among the callers that have one with a
+// positive rank; nil: there is none. Callers are compared level by level, so a host with many tokens is one host. One
+// that holds less than the average is spared, because it has not caused the shortage.
+func victim(claims []*Claim, level int, rank func(*Claim) time.Duration) *Claim {
+	if c := highest(claims, rank); c == nil || level == len(fair.Caller{}) {
+		return c
 	}
 	groups, total := groupBy(claims, level)
 	for _, g := range groups {
 		if g.held < total/len(groups) {
 			break
 		}
-		if c := victim(g.claims, level+1); c != nil {
+		if c := victim(g.claims, level+1, rank); c != nil {
 			return c
 		}
 	}
@@ -94,14 +150,11 @@ func groupBy(claims []*Claim, level int) (groups []group, total int) {
 	return groups, total
 }
 
-func slowest(claims []*Claim) (found *Claim) {
-	var longest time.Duration
+func highest(claims []*Claim, rank func(*Claim) time.Duration) (found *Claim) {
+	var most time.Duration
 	for _, c := range claims {
-		if c.Holder == nil {
-			continue
-		}
-		if stalled := c.Holder.Stalled(); stalled > longest {
-			found, longest = c, stalled
+		if r := rank(c); r > most {
+			found, most = c, r
 		}
 	}
 	return found

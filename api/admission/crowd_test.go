@@ -1,0 +1,266 @@
+package admission
+
+import (
+	"context"
+	"io"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"concord/catalog"
+	"concord/internal/sleep"
+	"concord/wire"
+)
+
+// link carries one packet at a time, in the order of their arrival.
+type link struct {
+	rate int // bytes a second
+	busy chan struct{}
+}
+
+func newLink(mbits int) *link { return &link{mbits * 1e6 / 8, make(chan struct{}, 1)} }
+
+const packet = 16 << 10
+
+// linked is a client behind a link.
+type linked struct {
+	*fakeClient
+	link *link
+	pace atomic.Pointer[Pace]
+}
+
+func (l *link) client() *linked {
+	c := &linked{fakeClient: newClient(0), link: l}
+	c.pace.Store(&Pace{})
+	return c
+}
+
+func (c *linked) Pace() Pace { return *c.pace.Load() }
+
+func (c *linked) Read(p []byte) (int, error) {
+	n := min(len(p), packet)
+	c.link.busy <- struct{}{}
+	time.Sleep(time.Duration(n) * time.Second / time.Duration(c.link.rate))
+	<-c.link.busy
+	return n, c.open.Err()
+}
+
+// store uploads a body of known length, and tells whether all came.
+func (a *agent) store(from Caller, source io.Reader, size int) bool {
+	var r Request
+	defer r.Release()
+	var err error
+	return a.ReadBody(context.Background(), &r, from, ToAgent, size, source, func(body io.Reader) int {
+		_, err = io.ReadFull(body, zeros[LargeBody:size])
+		return size
+	}) == nil && err == nil
+}
+
+// storeChunks doubles its buffer whenever that is full.
+func (a *agent) storeChunks(from Caller, source io.Reader, size int) bool {
+	var r Request
+	defer r.Release()
+	var err error
+	return a.ReadBody(context.Background(), &r, from, ToAgent, value, source, func(body io.Reader) int {
+		for have := LargeBody; have < size && err == nil; have *= 2 {
+			_, err = io.ReadFull(body, zeros[have:2*have])
+		}
+		return size
+	}) == nil && err == nil
+}
+
+// job has workers that repeat their work for a time, after a second if it has failed.
+func (a *agent) job(workers int, d time.Duration, work func(worker int) bool) (done, failed *atomic.Int64) {
+	done, failed = new(atomic.Int64), new(atomic.Int64)
+	end := time.Now().Add(d)
+	for i := range workers {
+		a.Go(func() {
+			for time.Now().Before(end) {
+				if !work(i) {
+					failed.Add(1)
+					time.Sleep(time.Second)
+				} else if time.Now().Before(end) {
+					done.Add(1)
+				}
+			}
+		})
+	}
+	return done, failed
+}
+
+func TestUploadsThatShareALinkQueueBehindEachOther(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ mbits, hosts, tokens, sizes int }{
+		"one caller":         {40, 1, 1, 1},
+		"a slower link":      {12, 1, 1, 1},
+		"two hosts":          {40, 2, 1, 1},
+		"a token for each":   {40, 1, 190, 1},
+		"some smaller sizes": {40, 1, 1, 10},
+	} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			l := newLink(c.mbits)
+			done, failed := a.job(190, time.Minute, func(i int) bool {
+				client, size := l.client(), value-1
+				if i%c.sizes == 9 {
+					size = 40_000
+				}
+				return a.store(Caller{Address: strconv.Itoa(i % c.hosts), Token: strconv.Itoa(i % c.tokens), Client: client}, client, size)
+			})
+			a.Wait()
+			assert.Zero(t, failed.Load(), name)
+			assert.GreaterOrEqual(t, int(done.Load()), (60*l.rate-bodyMemory)/value, name)
+		})
+	}
+}
+
+// Bodies of unknown length can fill the memory halfway, and then some have to make way.
+func TestChunkedUploadsThatShareALinkUseMostOfIt(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		l := newLink(40)
+		done, _ := a.job(190, 2*time.Minute, func(int) bool {
+			client := l.client()
+			return a.storeChunks(Caller{Client: client}, client, value)
+		})
+		a.Wait()
+		assert.Greater(t, int(done.Load()), 120*l.rate/value*2/3)
+	})
+}
+
+func TestACrowdThatMovesHoldsUpNoOtherCallerOrSize(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		from Caller
+		size int
+		cut  int64
+	}{
+		"another address": {Caller{Address: "other"}, value - 1, 1},
+		"another token":   {Caller{Token: "other"}, value - 1, 1},
+		"another size":    {Caller{}, 100_000, 0},
+	} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			l := newLink(12)
+			_, failed := a.job(190, time.Second, func(int) bool {
+				client := l.client()
+				return a.store(Caller{Client: client}, client, value-1)
+			})
+			time.Sleep(5 * time.Second)
+			for range 3 {
+				assert.Less(t, timed(func() { assert.True(t, a.store(c.from, newClient(0), c.size)) }), 2*time.Second, name)
+			}
+			a.Wait()
+			assert.LessOrEqual(t, failed.Load(), 3*c.cut, name)
+		})
+	}
+}
+
+// trickle sends a number of bytes each second, after a burst.
+type trickle struct {
+	*fakeClient
+	burst, rate int
+}
+
+func (c *trickle) Read(p []byte) (int, error) {
+	n := min(len(p), c.burst)
+	if c.burst -= n; n == 0 {
+		sleep.For(c.open, time.Second)
+		n = min(len(p), c.rate)
+	}
+	return n, c.open.Err()
+}
+
+func TestStalledUploadsMakeWayForTheirOwnCaller(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		burst, movers, rate int
+		within              time.Duration
+	}{
+		"alone":                 {0, 0, 0, 2 * time.Second},
+		"after a burst":         {450_000, 0, 0, 2 * time.Second},
+		"behind a fast one":     {0, 1, 2 * minRate, 2 * time.Second},
+		"behind some slow ones": {0, 4, minRate / 2, maxStandstill + 2*time.Second},
+	} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			a.Bodies.SetLimit(20 * (value - 1))
+			upload := func(burst, rate int) (*trickle, func() bool) {
+				client := &trickle{newClient(0), burst, rate}
+				return client, func() bool { return a.store(Caller{Client: client}, client, value-1) }
+			}
+			_, failed := a.job(c.movers, time.Minute, func(int) bool {
+				_, run := upload(0, c.rate)
+				return run()
+			})
+			time.Sleep(time.Millisecond)
+			for range 20 {
+				client, run := upload(c.burst, 10)
+				defer client.hangUp()
+				a.crowd(1, func() { run() })
+			}
+			assert.Less(t, timed(func() { assert.True(t, a.store(Caller{}, newClient(0), value-1), name) }), c.within, name)
+			time.Sleep(time.Minute)
+			assert.Zero(t, failed.Load(), name)
+		})
+	}
+}
+
+// download fetches a list of its own, and reads it through the client's link.
+func (a *agent) download(ctx context.Context, c *linked) bool {
+	var r Request
+	defer r.Release()
+	req := &wire.Request{Read: &wire.Read{Query: &catalog.KVListQuery{}}}
+	resp := a.Fetch(ctx, &r, Caller{Client: c}, "", req, func(*wire.Request) *wire.Response {
+		return &wire.Response{Answer: &catalog.Answer{Next: "b"}}
+	})
+	for left := sizeOfPages; resp.Code == wire.OK && left > 0; left -= packet {
+		var err error
+		pace := c.Pace().Add(timed(func() { _, err = c.Read(zeros) }), packet)
+		if c.pace.Store(&pace); err != nil {
+			return false
+		}
+	}
+	return resp.Code == wire.OK
+}
+
+func TestReadersThatShareALinkQueueBehindEachOther(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		const fit = 16
+		a.Responses.SetLimit(fit * sizeOfPages)
+		l := newLink(5)
+		done, _ := a.job(25, 2*time.Minute, func(int) bool {
+			c := l.client()
+			defer func() { assert.NoError(t, c.open.Err()) }()
+			return a.download(t.Context(), c)
+		})
+		a.Wait()
+		assert.GreaterOrEqual(t, int(done.Load()), 120*l.rate/sizeOfPages-fit)
+	})
+}
+
+func TestQueriesWhoseWaitsEndTogetherDoNotWaitAgain(t *testing.T) {
+	t.Parallel()
+	const wait, sending = 5 * time.Minute, time.Second
+	withAgent(t, func(t *testing.T, a *agent) {
+		a.Responses.SetLimit(4 * sizeOfPages)
+		begun := time.Now()
+		a.crowd(20, func() {
+			var r Request
+			defer r.Release()
+			req := &wire.Request{Read: &wire.Read{Query: &catalog.KVListQuery{}, MinIndex: 7, Wait: wait}}
+			resp := a.Fetch(t.Context(), &r, Caller{}, "", req, func(req *wire.Request) *wire.Response {
+				if req.Read.MinIndex > 0 {
+					assert.Zero(t, a.Responses.Used())
+					time.Sleep(req.Read.Wait)
+				}
+				return &wire.Response{Answer: &catalog.Answer{Next: "b"}}
+			})
+			assert.Equal(t, wire.OK, resp.Code)
+			time.Sleep(sending)
+		})
+		a.Wait()
+		assert.LessOrEqual(t, time.Since(begun), wait+5*sending)
+	})
+}
