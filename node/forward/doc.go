@@ -10,7 +10,7 @@
 //	held       no server can take it now                             -> serving, done
 //	duplicate  this leader works on another attempt of the write     -> held, serving, done
 //	sent       an attempt is under way                               -> probing, serving, done
-//	probing    the attempt is overdue, and its target is checked     -> sent, serving, done
+//	probing    the attempt takes long, and its target is checked     -> sent, serving, done
 //	done       the forwarder has nothing more to do for it
 //
 // A call whose client has left is done at once, unless the server is working on it. It is then never sent again.
@@ -41,8 +41,8 @@
 //
 //   - its connection broke after it was sent;
 //   - the response is Unknown, as from a leader that has stepped down; or
-//   - it is overdue. Only a command with an ID can be: after [AttemptTimeout] and the time on the network, and later
-//     with each retry. One that is larger than [Bulk] stays with its target as long as that responds to probes.
+//   - it is overdue, and its target is silent (overdue.go) or does not have it (inquiry.go). A command with an ID is
+//     overdue after [AttemptTimeout] and the time on the network. No inquiry covers one that is larger than [Bulk].
 //
 // Such a write is retried only if it has an ID, and only by the first agent: no relay knows whether the client still
 // waits. A write without an ID waits for the response to its one attempt. A procedure stops waiting once its target
