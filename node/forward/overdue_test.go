@@ -108,3 +108,19 @@ func TestOneProbeServesAllCalls(t *testing.T) {
 		w.requireEmpty()
 	}
 }
+
+// The only server in reach has missed a probe, so all links count as lost, and a write tries a dead server. It must
+// return as soon as the first one has responded again, and so must the writes after it.
+func TestWritesReturnToTheOnlyServerInReach(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	local := w.node("agent").f.host.Local
+	local.Update(w.now, servers("", "A", "B", "leader"))
+	w.count("", "cut agent B; cut agent leader; break agent B; break agent leader; stall A agent; get agent; pass 1.21s")
+	w.run("cancel agent 1")
+	require.NotEqual(t, "A", string(local.Pick(w.now)))
+	require.Zero(t, w.count("begins with", "put agent; mend A agent"))
+	require.Equal(t, 1, w.count("agent -> A: write #2", "put agent"))
+	require.Equal(t, 1, w.count("begins with write #1", "pass 0.8s"))
+	w.requireEmpty()
+}
