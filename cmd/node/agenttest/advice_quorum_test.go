@@ -165,7 +165,8 @@ var quorumRemedies = []remedy{
 		}},
 	}},
 	{"not-bootstrapped", "Set the same bootstrap_expect on all servers, start that many, and let each join another " +
-		"with retry_join. Open the server port (TCP, 8300) between them.", []way{
+		"with retry_join. Open the server port (TCP, 8300) between them. Each must advertise an address at which the " +
+		"others reach its gossip port (UDP and TCP, 8301): see advertise_addr.", []way{
 		{"set the same number", onlyOpen, func(o *operator) {
 			first, odd := o.servers[0], o.servers[1]
 			odd.Config = append(odd.Config, "bootstrap_expect = 5")
