@@ -19,6 +19,9 @@ const (
 	recoveredFor = 30 * second
 )
 
+// logInterval is the time between two lines about a fleet in the log of a run.
+const logInterval = 5 * second
+
 // timeToCatchUp is how long after the outage all watchers must be current. Only the spare capacity can work off the
 // changes that it has held back.
 func (f Fleet) timeToCatchUp() time.Duration {
@@ -43,10 +46,8 @@ func (f *fleet) sample() {
 		_, _, load := f.during(tuningRound)
 		f.every = f.every * time.Duration(max(1, load)) / time.Duration(f.w.Options.Fleet.LoadPercent)
 	}
-	if since > 0 && since%(5*second) == 0 {
-		made, useful, load := f.during(5 * second)
-		f.w.Logf("fleet: in 5s %d changes, %d useful commits, load %d%%; watchers are %v behind", made, useful, load,
-			f.delay().Truncate(ms))
+	if since > 0 && since%logInterval == 0 && f.w.Log != nil {
+		f.log()
 	}
 	if f.recovery != nil {
 		f.recovery.check()
@@ -54,6 +55,18 @@ func (f *fleet) sample() {
 	if !f.over {
 		f.w.After(second, "fleet", -1, f.sample)
 	}
+}
+
+func (f *fleet) log() {
+	made, useful, _ := f.during(logInterval)
+	line := fmt.Sprintf("fleet: in %v, %d changes and %d useful commits; watchers are %v behind", logInterval, made, useful,
+		f.delay().Truncate(ms))
+	for i, from := range f.samples[len(f.samples)-1-int(logInterval/second)].work {
+		h := f.w.hosts[i]
+		line += fmt.Sprintf("; %s: loop %d%%, %d requests, %d probes", h.name, 100*(h.work.loop-from.loop)/logInterval,
+			h.work.requests-from.requests, h.work.probes-from.probes)
+	}
+	f.w.Logf("%s", line)
 }
 
 // during counts the changes and the useful commits of the last time. The load is the share of it, in percent, for which

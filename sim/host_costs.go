@@ -12,20 +12,21 @@ import (
 // What the servers of a fleet spend on their work, before it is scaled. DESIGN.md has the measurement.
 const (
 	µs = time.Microsecond
-	// probeCost and requestCost are due for each that arrives. A refusal costs no more than that.
+	// probeCost and requestCost are due for each that arrives. That covers its refusal, or its relaying.
 	probeCost, requestCost = 14 * µs, 17 * µs
-	// relayCost is due for the response to a request that a server has passed on.
-	relayCost = 17 * µs
 	// readCost is due for each result, also that of a blocking query.
 	readCost = 10 * µs
 	// proposeCost and followCost are due for each command that a leader or a follower appends to its log.
 	proposeCost, followCost = 30 * µs, 30 * µs
 	// applyCost is the applier's time for a command.
-	applyCost = 100 * µs
+	applyCost = 70 * µs
 )
 
-// work is the time for which a server's loop and its applier have been busy.
-type work struct{ loop, applier time.Duration }
+// work is the time for which a server's loop and its applier have been busy, and what it was asked.
+type work struct {
+	loop, applier    time.Duration
+	requests, probes int
+}
 
 // scaled is what the host spends on some work of each agent that a simulated one stands for. Only the servers of a fleet
 // spend anything, once it has registered.
@@ -46,19 +47,15 @@ func (h *Host) charge(cost time.Duration) {
 // chargeMessage sees each message that the node gets. The checkups among servers are not scaled, because a larger fleet
 // has no more of them.
 func (h *Host) chargeMessage(e *transport.Envelope) {
-	if h.w.fleet == nil || !h.server || e.Class != transport.RPC {
-		return
-	}
-	if isRPC(e, answerMark) {
-		if resp, err := wire.DecodeResponse(e.Payload[1:]); err == nil && resp.Reply == nil {
-			h.charge(relayCost)
-		}
+	if h.w.fleet == nil || !h.server || !isRPC(e, requestMark) {
 		return
 	}
 	switch from := h.w.byAddr[string(e.From)]; {
 	case wire.ProcedureOf(e.Payload[1:]) == nil:
+		h.work.requests++
 		h.charge(requestCost)
 	case !from.server:
+		h.work.probes++
 		h.charge(probeCost)
 	}
 }

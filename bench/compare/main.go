@@ -41,6 +41,10 @@ const usage = `Usage: go run ./bench/compare [options]
 
       $ go run ./bench/compare scale -agents 1000,10000 -consul PATH
 
+  The CPU time that a server spends on each kind of request:
+
+      $ go run ./bench/compare costs
+
 Rows, of which "table" names all without a +, "history" those with and without the history, and "all" names all:
 %s
 Options:

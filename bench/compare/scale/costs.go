@@ -99,6 +99,9 @@ func (m costMeter) measureAll(ctx context.Context, opts Options) (costs []cost, 
 		all.Go(part)
 		return errors.Join(m.measure(ctx, &change, leader, follower, func() {}), all.Wait())
 	}
+	if !slices.ContainsFunc(costs, func(c cost) bool { return c.leader.loop > 0 }) {
+		return costs, errors.New("no profile has the event loop: raise -duration, or see whether its function has a new name")
+	}
 	played, err := Play(ctx, m.cluster, opts)
 	if change.count = played.Stored * m.duration.Seconds(); change.count > 0 {
 		costs = append(costs, change)
@@ -150,9 +153,6 @@ func (m costMeter) measure(ctx context.Context, c *cost, leader, follower *clust
 			filepath.Join(m.dir, server.Name))
 		u.loop, u.applier = timeIn(top, "runner.(*Runner).loop"), timeIn(top, "runner.(*Runner).apply")
 		err = errors.Join(err, failed)
-	}
-	if err == nil && c.leader.loop+c.follower.loop == 0 {
-		err = errors.New("the profiles lack the event loop: raise -duration, or see whether its function has a new name")
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/bench/cluster"
+	"concord/internal/need"
 	"concord/internal/testcluster"
 )
 
@@ -46,6 +47,18 @@ func TestATinyEstate(t *testing.T) {
 			require.Empty(t, left)
 		})
 	}
+}
+
+func TestCostsHasARowForEachKindOfRequest(t *testing.T) {
+	t.Parallel()
+	need.Go(t)
+	var out, progress bytes.Buffer
+	err := Costs(t.Context(), []string{"-concord", testcluster.Program(t), "-agents=50", "-duration=2s"}, &out, &progress)
+	require.NoError(t, err, "%s", &progress)
+	for _, kind := range requestKinds {
+		require.Regexp(t, `\| `+kind.what+` \| [1-9]`, out.String())
+	}
+	require.Contains(t, out.String(), "change in a played fleet")
 }
 
 func TestCrowdedAgentsReturnAfterARestart(t *testing.T) {
