@@ -77,7 +77,7 @@ func (f *fleet) start() {
 	}
 	f.w.After(fleetRegistration, "fleet", -1, func() {
 		f.costly = true
-		f.every = f.w.hosts[0].scaled(2*applyCost) * 100 / time.Duration(f.w.Options.Fleet.LoadPercent)
+		f.every = f.w.hosts[0].scaled(3*applyCost) * 100 / time.Duration(f.w.Options.Fleet.LoadPercent)
 		f.change()
 		f.sample()
 	})

@@ -9,24 +9,21 @@ import (
 const (
 	// maxRecovery is how long after the outage the useful commits must be back at their former rate, and stay there.
 	maxRecovery = time.Minute
+	// maxCatchUp is how long after it all watchers must be current. A longer outage needs no more, because an agent
+	// writes only the last result of each check.
+	maxCatchUp = 3 * time.Minute
 	// rateWindow is the time over which a rate or a load is measured.
 	rateWindow = 20 * second
 	// formerRate is the least part of a rate, in percent, that counts as the same.
 	formerRate = 90
-	// loadSlack is how many points the load may differ from Fleet.LoadPercent.
-	loadSlack = 5
+	// loadSlack is how many points the load may differ from Fleet.LoadPercent. A window has only some dozen commits.
+	loadSlack = 7
 	// recoveredFor is how long a fleet must stay recovered.
 	recoveredFor = 30 * second
 )
 
 // logInterval is the time between two lines about a fleet in the log of a run.
 const logInterval = 5 * second
-
-// timeToCatchUp is how long after the outage all watchers must be current. Only the spare capacity can work off the
-// changes that it has held back.
-func (f Fleet) timeToCatchUp() time.Duration {
-	return maxRecovery + (f.Outage * time.Duration(f.LoadPercent) / time.Duration(100-f.LoadPercent)).Round(second)
-}
 
 // fleetSample has the counts up to a moment.
 type fleetSample struct {
@@ -137,17 +134,17 @@ func (r *fleetRecovery) check() {
 	if r.delay() > promisedDelay {
 		r.current = now + second
 	}
-	switch limit := w.Options.Fleet.timeToCatchUp(); {
+	switch {
 	case r.commitsBack > r.ended+maxRecovery:
 		w.fail("fleet recovery", "%s: %v later there are %d commits a second, at a load of %d%%", r.tried,
 			now-r.ended, r.perSecond(useful), load)
-	case r.current > r.ended+limit:
+	case r.current > r.ended+maxCatchUp:
 		w.fail("fleet recovery", "%s: %v later the watchers are still %v behind, with %d commits a second", r.tried,
 			now-r.ended, r.delay().Truncate(second), r.perSecond(useful))
 	case now >= max(r.commitsBack+rateWindow, r.current)+recoveredFor:
 		w.cover("fleet: recovered")
 		w.stats.Tried = append(w.stats.Tried, fmt.Sprintf("%s: commits were back after %v (limit %v), and all watchers "+
-			"current after %v (limit %v)", r.tried, r.commitsBack-r.ended, maxRecovery, r.current-r.ended, limit))
+			"current after %v (limit %v)", r.tried, r.commitsBack-r.ended, maxRecovery, r.current-r.ended, maxCatchUp))
 		r.fleet.recovery = nil
 	}
 }

@@ -38,7 +38,7 @@ var promises = map[string]promise{
 	"expiry":     {Liveness, "Whatever has a TTL expires in a bounded time, also if the first attempt is refused."},
 	"fleet load": {Liveness, "Before an outage, the servers are as busy as the run claims, and carry their fleet."},
 	"fleet recovery": {Liveness, "A load that the servers carried before an outage, they carry after it: commits are " +
-		"back at their rate within a minute, and watchers catch up."},
+		"back at their rate within a minute, and watchers are current within three."},
 	"fresh reads": {Liveness, "An agent that reaches a healthy quorum shows each commit to all its readers within " +
 		"10 seconds, whatever one server suffers. So does a secondary datacenter."},
 	"true age": {Correctness, "A stale read, answered or waiting, lacks no commit that is older than its reported age."},

@@ -8,26 +8,25 @@ import (
 	"concord/node"
 )
 
-// fleetScale is how many client agents each one of the preset stands for at the most. With more, a single request would take a
-// noticeable part of the product's timeouts.
-const fleetScale = 1000
-
 // largeFleet is the preset in which servers that a fleet keeps busy have an outage. Any eight seeds in a row have each
-// length, for all servers and for the leader. Seed 1 is small, for the first tier.
+// length, for all servers and for the leader. Seed 1 has fewer agents, for the first tier.
 func largeFleet(seed uint64) Options {
 	r := prng.New(seed).Fork("options/fleet")
 	o := base("fleet", seed, r)
 	o.RaftMultiplier, o.Network.TCP = node.DefaultRaftMultiplier, true
 	o.History, o.HistoryByDefault = false, false
-	o.Servers, o.Clients, o.Watchers = 3, 0, 0
+	o.Servers, o.Agents, o.Clients, o.Watchers = 3, 40, 0, 0
 	o.FlushBytes, o.ChunkBytes, o.TrailingLogs = 1<<20, 64<<10, 1000
-	o.Fleet = Fleet{Size: pick(r, 20_000, 40_000, 60_000, 60_000), LoadPercent: pick(r, 60, 70, 80, 80),
+	o.Fleet = Fleet{Size: pick(r, 20_000, 30_000, 40_000), LoadPercent: pick(r, 60, 70, 80, 80),
 		Outage: []time.Duration{10 * second, 30 * second, 2 * second, 90 * second}[seed%4]}
-	if o.Agents = max(40, o.Fleet.Size/fleetScale); seed == 1 {
-		o.Agents, o.Fleet.Size, o.Fleet.LoadPercent = 40, 60_000, 70
+	switch {
+	case seed == 1:
+		o.Agents, o.Fleet.Size, o.Fleet.LoadPercent = 20, 30_000, 70
+	case seed%8 == 3: // the longest outage of all servers also strikes a pool near its largest size
+		o.Fleet.Size, o.Fleet.LoadPercent = 60_000, 60
 	}
 	o.Schedule = []Fault{{At: fleetWarmUp, Kind: outageKinds[seed/4%2].name}}
-	o.Duration, o.Settle = fleetWarmUp+o.Fleet.Outage+second, o.Fleet.timeToCatchUp()+2*time.Minute
+	o.Duration, o.Settle = fleetWarmUp+o.Fleet.Outage+second, maxCatchUp+2*time.Minute
 	return o
 }
 
