@@ -90,7 +90,10 @@ type (
 	Datacenters struct{ none }
 	// CoordinateUpdate brings the coordinate of a node (/v1/coordinate/update). It becomes part of a later batch; the
 	// answer does not wait for that.
-	CoordinateUpdate struct{ Coordinate *catalog.Coordinate }
+	CoordinateUpdate struct {
+		Coordinate *catalog.Coordinate
+		Synced     Synced // takes the place of the coordinate
+	}
 	// CoordinateDatacenters asks for the coordinates of the servers of all datacenters.
 	CoordinateDatacenters struct{ none }
 	// Keyring carries out a key operation in the LAN pool. Sealed is a KeyringRequest, encoded and sealed.
@@ -128,6 +131,8 @@ type (
 	WhoAreYou struct {
 		Waiting []string
 		AskBack string // the ID of the sender, if that is a server with news in its Condition
+		// Writes are those that the sender has sent to this server, and asks for Reply.Writes. Earlier releases skip them.
+		Writes []WriteID
 	}
 	// SignLeaf asks for the certificate of a service (/v1/agent/connect/ca/leaf).
 	SignLeaf struct{ Signing *Signing }
@@ -256,10 +261,14 @@ type Reply struct {
 	Ages []time.Duration
 	// Conn comes with Ages. It is the server's number for the connection that the probe took.
 	Conn uint64
+	// Writes answers WhoAreYou.Writes: those among them that are still under way.
+	Writes []WriteID
 	// Condition answers WhoAreYou without Waiting. Earlier releases leave it out.
 	Condition *Condition
 	// Verifications come with the Raft configuration.
 	Verifications []Verification
+	// Unconfirmed comes with the leader's Raft configuration; nil: it has confirmed all members that it has asked.
+	Unconfirmed *Unconfirmed
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
@@ -329,12 +338,14 @@ type columns struct {
 	authority   **catalog.AuthorityConfig
 	peer        **PeerRequest
 	age         *time.Duration
+	writes      *[]WriteID
 }
 
 func columnsOf(p Procedure) *columns {
 	c := &columns{id: new(string), address: new(string), set: new([]string), attempt: new(uint64), coordinate: new(*catalog.Coordinate),
 		keyring: new([]byte), event: new(*userevent.Event), proof: new(*Proof), method: new(*catalog.AuthMethod),
-		signing: new(*Signing), authority: new(*catalog.AuthorityConfig), peer: new(*PeerRequest), age: new(time.Duration)}
+		signing: new(*Signing), authority: new(*catalog.AuthorityConfig), peer: new(*PeerRequest), age: new(time.Duration),
+		writes: new([]WriteID)}
 	p.place(c)
 	return c
 }
@@ -346,7 +357,6 @@ func (p *RemovePeer) place(c *columns)         { c.id, c.address = &p.ID, &p.Add
 func (p *TransferLeader) place(c *columns)     { c.id = &p.ID }
 func (p *RenewSession) place(c *columns)       { c.id = &p.ID }
 func (p *Bootstrap) place(c *columns)          { c.id, c.set, c.attempt = &p.ID, &p.Set, &p.Attempt }
-func (p *CoordinateUpdate) place(c *columns)   { c.coordinate = &p.Coordinate }
 func (p *Keyring) place(c *columns)            { c.keyring = &p.Sealed }
 func (p *ListAllKeys) place(c *columns)        { c.keyring = &p.Sealed }
 func (p *ChangeAllKeys) place(c *columns)      { c.keyring = &p.Sealed }
@@ -354,7 +364,7 @@ func (p *FireEvent) place(c *columns)          { c.event = &p.Event }
 func (p *Login) place(c *columns)              { c.proof = &p.Proof }
 func (p *LoginURL) place(c *columns)           { c.proof = &p.Proof }
 func (p *TryAuthMethod) place(c *columns)      { c.method = &p.Method }
-func (p *WhoAreYou) place(c *columns)          { c.set, c.id = &p.Waiting, &p.AskBack }
+func (p *WhoAreYou) place(c *columns)          { c.set, c.id, c.writes = &p.Waiting, &p.AskBack, &p.Writes }
 func (p *SignLeaf) place(c *columns)           { c.signing = &p.Signing }
 func (p *SignAuthority) place(c *columns)      { c.signing = &p.Signing }
 func (p *ConfigureAuthority) place(c *columns) { c.authority = &p.Config }
@@ -385,6 +395,8 @@ func (c *columns) Fields(f *field.Coder) {
 	field.Optional(f, c.peer)
 	f.Rare()
 	f.Int64((*int64)(c.age))
+	f.Rare()
+	field.List(f, c.writes, codeWriteID)
 }
 
 func appendProcedure(dst []byte, p Procedure) []byte {

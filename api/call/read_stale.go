@@ -16,7 +16,12 @@ func (c *Call) SendRead(req *wire.Request) *wire.Response {
 		req.Read.Consistency = wire.Stale
 		return c.Send(req)
 	}
-	return c.pipeline.readWithin(c.ctx, c.staleLimit(c.maxStale()), req, c.sendUntil)
+	drop := c.Provisional()
+	return c.pipeline.readWithin(c.ctx, c.staleLimit(c.maxStale()), req,
+		func(ctx context.Context, req *wire.Request) *wire.Response {
+			drop() // an earlier response was too old, and this read may block
+			return c.sendUntil(ctx, req)
+		})
 }
 
 // staleLimit is all that readWithin needs of a call, because it may outlast that.
@@ -43,7 +48,7 @@ func (p *Pipeline) readWithin(ctx context.Context, limit staleLimit, req *wire.R
 			return do(ctx, &stale)
 		}
 		ctx, release := p.alarms.watch(ctx, ageLimit{limit.datacenter, limit.bound}, began,
-			func() time.Time { return p.cfg.Confirmed.upTo(p.ctx, limit.datacenter) })
+			func() time.Time { return p.cfg.Confirmed.upTo(p.ctx, limit.datacenter, true) })
 		defer release()
 		defer func() { interrupted = ctx.Err() != nil }()
 		return do(ctx, &stale)

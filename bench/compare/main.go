@@ -41,6 +41,10 @@ const usage = `Usage: go run ./bench/compare [options]
 
       $ go run ./bench/compare scale -agents 1000,10000 -consul PATH
 
+  The CPU time that a server spends on each kind of request:
+
+      $ go run ./bench/compare costs
+
 Rows, of which "table" names all without a +, "history" those with and without the history, and "all" names all:
 %s
 Options:
@@ -49,6 +53,7 @@ Options:
 // subcommands are chosen by the first argument, and get the others.
 var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"bare":  serveBare,
+	"costs": func(ctx context.Context, args []string) error { return scale.Costs(ctx, args, os.Stdout, os.Stderr) },
 	"scale": func(ctx context.Context, args []string) error { return scale.Main(ctx, args, os.Stdout, os.Stderr) },
 }
 

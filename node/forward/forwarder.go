@@ -46,35 +46,41 @@ type Forwarder struct {
 	pause     pause
 	lastID    uint64     // of an attempt
 	writeIDs  *prng.Rand // draws the IDs of writes
+	jitter    *prng.Rand
 
 	timers  tick.Queue[*Call]
 	tokens  map[uint64]*Call // the calls that a caller on this machine can cancel
 	held    heldCalls
 	wakeAt  time.Duration // when to route the held calls again, even if no leader has appeared
 	sent    map[uint64]*Call
-	bytes   int                       // of the commands of the sent calls
-	bulk    int                       // see BulkBytes
-	checkAt time.Duration             // when to look for overdue attempts
-	doubts  tick.Queue[uint64]        // when to check the release of an attempt's target
-	earlier map[uint64]earlierAttempt // attempts that were given up
-	running map[wire.WriteID]*Call    // the writes that this leader works on, in this term
-	seeking bool                      // see seekServer
+	writes  map[wire.WriteID]*Call     // the writes among them, each with its latest call
+	bytes   int                        // of the commands of the sent calls
+	bulk    int                        // see BulkBytes
+	checkAt time.Duration              // when to look for overdue attempts
+	doubts  tick.Queue[uint64]         // when to check the release of an attempt's target
+	earlier map[uint64]*earlierAttempt // attempts that were given up
+	running map[wire.WriteID]*Call     // the writes that this leader works on, in this term
+	seeking bool                       // see seekServer
 
 	parking  parking
 	liveness liveness
+	contacts map[transport.Addr]*contact
 	detour   detour
 	waiting  waitingReads
 	standIn  standIn
+
+	canceling canceling
 }
 
 // New returns a Forwarder without calls. It numbers attempts from a random start, so a response to an attempt from
 // before a restart never matches a new one.
 func New(cfg Config, host Host, rng *prng.Rand) *Forwarder {
 	return &Forwarder{Config: cfg, host: host, lastID: rng.Uint64(), writeIDs: rng.Fork("writes"),
+		jitter: rng.Fork("jitter"), writes: map[wire.WriteID]*Call{}, contacts: map[transport.Addr]*contact{},
 		tokens: map[uint64]*Call{}, wakeAt: tick.Never, sent: map[uint64]*Call{}, checkAt: tick.Never,
-		earlier: map[uint64]earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
-		waiting:  newWaitingReads(),
-		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]bool{}}}
+		earlier: map[uint64]*earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
+		waiting: newWaitingReads(), canceling: canceling{at: never, from: map[inbound]map[uint64]*Call{}},
+		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]time.Duration{}}}
 }
 
 // Advance sets the monotonic clock and the wall clock for the inputs that follow.
@@ -83,7 +89,7 @@ func (f *Forwarder) Advance(now, wall time.Duration) { f.now, f.wall = now, wall
 // NextDeadline is when Tick is due.
 func (f *Forwarder) NextDeadline() time.Duration {
 	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.doubts.Next(), f.parking.sweepAt, f.liveness.watches.Next(),
-		f.liveness.polls.Next(), f.waiting.sweepAt)
+		f.liveness.polls.Next(), f.waiting.sweepAt, f.canceling.at)
 }
 
 // Tick fires the timers that are due.
@@ -93,6 +99,7 @@ func (f *Forwarder) Tick() {
 	f.checkSilences()
 	f.checkPolls()
 	f.sweep()
+	f.sendCancellations()
 	f.parking.expire(f.now)
 	if f.wakeAt <= f.now {
 		f.Wake()
@@ -119,6 +126,7 @@ func (f *Forwarder) Accept(c *Call) {
 	if c.Origin.Peer != "" {
 		c.relayed = true
 		f.receiveWrite(c)
+		f.noteCancelable(c)
 	}
 	if c.Origin.Token != 0 && c.Req.Once() { // a write can be canceled in any state, so that it is not retried
 		f.tokens[c.Origin.Token] = c
@@ -164,7 +172,11 @@ func (f *Forwarder) leave(c *Call) {
 	switch c.state {
 	case sent, probing:
 		delete(f.sent, c.attempt.id)
+		f.cancelAttempt(c)
 		f.bytes, f.bulk = f.bytes-c.attempt.bytes, f.bulk-c.attempt.bulk
+		if f.writes[c.Write.ID] == c {
+			delete(f.writes, c.Write.ID)
+		}
 	case held:
 		f.held.remove(c)
 	}
