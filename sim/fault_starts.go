@@ -66,6 +66,11 @@ func (n *nemesis) cutOff(x *appHost) {
 // unfitReturn cuts a host off. Once the catalog has it as failed, it is drained or its check fails, and then it returns.
 func (n *nemesis) unfitReturn(r *prng.Rand, x *appHost) {
 	n.cutOff(x)
+	for _, to := range n.w.hosts { // On a fast link, the sync would overtake even a leader that does not wait for it.
+		if to != x.host {
+			n.lasts(r, 27*second, 28*second, n.w.net.SlowDown(x.host.linkTo(to), 200*ms))
+		}
+	}
 	then := pick(r, drained, nodeFails)
 	n.w.After(12*second, "unfit while away", x.host.index, func() {
 		if x.defect == cutOff && !x.serves(uncheckedApp) {
