@@ -241,12 +241,13 @@ func TestResponseToAnOverdueAttempt(t *testing.T) {
 	t.Parallel()
 	n, w := agentOf(t, 3)
 	n.OnRequest(1, setKey("k", "v"))
-	for len(w.sent) < 2 {
+	for len(w.sent) < 3 { // the write, a probe, and the retry
 		w.now = n.NextDeadline()
 		n.OnTick()
 	}
-	require.NotEqual(t, w.sent[0].To, w.sent[1].To)
-	for _, e := range w.sent[:2] {
+	require.NotNil(t, w.request(2).Command)
+	require.NotEqual(t, w.sent[0].To, w.sent[2].To)
+	for _, e := range []transport.Envelope{w.sent[0], w.sent[2]} {
 		w.respond(n, e, &wire.Response{Result: &catalog.Result{OK: true}})
 		require.Len(t, w.answers, 1)
 	}
