@@ -34,9 +34,9 @@
 
 - id: true-ages
   section: General rules
-  subject: '`Age` and `X-Consul-LastContact` of `?cached`, `max-age`, and a blocking query with `max_stale`, while the server is behind'
-  consul: the age stays 0, and the query goes on waiting
-  concord: the age grows, and beyond the bound the leader is asked
+  subject: '`Age` and `X-Consul-LastContact` of `?cached`, `max-age`, and a blocking query with `max_stale`'
+  consul: the age stays 0, and the query goes on waiting, also while the server is behind
+  concord: the age is up to 5 s without a bound, and grows while the server is behind; beyond the bound the leader is asked
   reason: an open blocking query does not prove that a result is current
 
 - id: watch-retries
@@ -376,6 +376,20 @@
   consul: healthy for a moment
   concord: never healthy
   reason: watchers act on each response
+
+- id: health-after-partition
+  section: Services and checks
+  subject: an instance that failed, was drained or was deregistered while its host was cut off, when the host returns
+  consul: healthy until its agent syncs
+  concord: not healthy, if its agent syncs within 4 s
+  reason: watchers act on each response
+
+- id: closed-to-servers
+  section: Services and checks
+  subject: a client agent whose gossip port only the servers cannot reach
+  consul: healthy, and sessions work
+  concord: its services are healthy, but it gets no `serfHealth`, so default sessions fail; `doctor` names it
+  reason: only servers are witnesses of a member's identity
 
 - id: watchers-of-leaving-agent
   section: Services and checks
