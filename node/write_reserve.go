@@ -27,7 +27,8 @@ type reservation struct {
 
 func reservationOf(c *call) reservation { return reservation{c.Write.ID, len(c.Req.Command)} }
 
-// notLate lets the forwarder refuse a write that is late, and keeps the write's turn.
+// notLate lets the forwarder refuse a write that is late, and keeps the write's turn. Only relayed writes can be late,
+// and the forwarder never retries those, so the write cannot return here before settle has moved it.
 func (p *proposals) notLate(w *write) decision {
 	n := p.s.n
 	if !n.calls.RefuseLate(w.call) {

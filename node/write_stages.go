@@ -20,9 +20,10 @@ import (
 // A write can wait in nine stages:
 //
 //	stage              waits for                             for how long
-//	querying           its client's permissions; at the end  one read of this server's state, or up to three for
-//	                   of a restore, the start of the ACLs   the ACLs
-//	awaitingRehearsal  the reverts and undos before it       until each has its outcome
+//	querying           its client's permissions; at the end  one read, which a server that is behind relays; up
+//	                   of a restore, the start of the ACLs   to three for the ACLs
+//	awaitingRehearsal  the reverts and undos before it, and  until each has its outcome; clients take turns, and
+//	                   a new leader's earlier entries        beyond MaxRequests waiting ones it gets wire.Busy
 //	rehearsing         its trial run, as a revert or undo    one read
 //	queued             the next Drain                        one turn of the event loop
 //	backlogged         room among the unapplied entries      until its turn in the fair queue, or until it is shed
@@ -30,19 +31,21 @@ import (
 //	batched            the commit of a busy leader's last    twice the time that the leader's disk took for that batch
 //	                   batch (write_pace.go)
 //	                   a new leader's earlier entries        until they are applied
-//	                   the format levels of the servers      levelWait (250 ms)
+//	                   the format levels of the servers      levelWait (250 ms), if the command may need them
 //	                   the trial run of the batch            one read; a damaged leader first applies its whole log
 //	                   (write_preflight.go)
 //	weighing           its trial run, on nearly full disks   one read; it then returns to batched
-//	awaitingSpace      the servers to reclaim disk space     at most disks.SpacePatience (4 s); it returns to
-//	                                                         queued once it fits, and is otherwise refused
+//	awaitingSpace      the servers to reclaim disk space     disks.SpacePatience (4 s) in all, for each leader; it
+//	                                                         returns to queued once it fits
 //	proposed           the commit, and the applier           as long as this server leads
 //
-// So full disks delay a write in weighing, and then in awaitingSpace. A revert or an undo is refused instead of waiting
-// for space, and so is a write that adds data once the leader has declared the disks full.
+// So full disks delay a write in weighing, and then in awaitingSpace. If it still does not fit, it is refused with
+// wire.ReasonDisksFull. A revert or an undo is refused instead of waiting for space, and so is a write that adds data
+// once the leader has declared the disks full. Nor does a write wait that its client may not make, or that finds
+// Bounds.QueuedBytes waiting already.
 //
 // No stage has a timer for the write's own deadline. A write that is past it when its turn comes in awaitingRehearsal or
-// backlogged gets wire.Busy. One whose client has left stays in its stage, until stillWanted drops it.
+// backlogged gets wire.Busy. One whose client has left stays in its stage, until beginRehearsal or stillWanted drops it.
 //
 // When this server loses its leadership:
 //
