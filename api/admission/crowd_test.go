@@ -206,6 +206,20 @@ func TestStalledUploadsMakeWayForTheirOwnCaller(t *testing.T) {
 	}
 }
 
+// Their connections end before their bodies do, so their memory is of no use to them.
+func TestUploadsThatAreTooSlowToFinishMakeWayForTheirOwnCaller(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		for range bodyMemory/value + 1 {
+			client := &trickle{newClient(0), 0, 3 << 10}
+			defer client.hangUp()
+			a.crowd(1, func() { a.store(Caller{Client: client}, client, value-1) })
+		}
+		time.Sleep(5 * time.Second) // they have shown their speed
+		assert.Less(t, timed(func() { assert.True(t, a.store(Caller{}, newClient(0), value-1)) }), 5*maxStandstill)
+	})
+}
+
 // download fetches a list of its own, and reads it through the client's link.
 func (a *agent) download(ctx context.Context, c *linked) bool {
 	var r Request

@@ -5,9 +5,11 @@ import "time"
 const (
 	// minRate is how many bytes a second a client must send or read to keep memory that others are waiting for.
 	minRate = 100 << 10
-	// A request stands still if it is more than maxStandstill behind a rate of crawlRate. That time outlasts several
+	// CrawlRate is how many bytes a second a client must send or read to keep its connection.
+	CrawlRate = 4 << 10
+	// A request stands still if it is more than maxStandstill behind CrawlRate. That time outlasts several
 	// retransmissions, which are usual on a link that a crowd has filled.
-	crawlRate, maxStandstill = 2 << 10, 6 * time.Second
+	maxStandstill = 6 * time.Second
 )
 
 // Pace is how well a client keeps up with a transfer. Only time spent waiting for the client counts, and an earlier
@@ -16,7 +18,7 @@ type Pace struct {
 	// Lag is how far it is behind minRate.
 	Lag        time.Duration
 	lagging    time.Duration // for how long it has been behind
-	standstill time.Duration // how far it is behind crawlRate
+	standstill time.Duration // how far it is behind CrawlRate
 }
 
 // Add returns the pace after the client took some time to transfer n bytes.
@@ -25,7 +27,7 @@ func (p Pace) Add(took time.Duration, n int) Pace {
 	if p.Lag += took - worth/minRate; p.Lag <= 0 {
 		return Pace{}
 	}
-	p.lagging, p.standstill = p.lagging+took, max(0, p.standstill+took-worth/crawlRate)
+	p.lagging, p.standstill = p.lagging+took, max(0, p.standstill+took-worth/CrawlRate)
 	return p
 }
 

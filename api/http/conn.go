@@ -29,7 +29,7 @@ const (
 	// clientTimeout is how long a client may be late before its connection ends.
 	clientTimeout = 15 * time.Second
 	// minClientRate is how many bytes a second a client must send or read to be in time.
-	minClientRate = 4 << 10
+	minClientRate = admission.CrawlRate
 	// grace is how long a client may be late, or idle, before another one of its address may replace it.
 	grace = time.Second
 	// pieceSize is the size of one write. A client has to read it within its timeout. With the headers of TCP
