@@ -211,6 +211,8 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 	const cpu, flood = `cpu.entry_ns="4ms" cpu.entry_kib_ns="1ms"`, `[{"writers":2}]`
 	const snapshots = `flush_bytes=100 trailing_logs=1 settle_ns="30s" ` +
 		`schedule=[{"kind":"wipe"},{"kind":"power-loss","at_ns":"10ms"}]`
+	const fleet = `agents=10 fleet.size=10000 fleet.load_percent=30 duration_ns="62s" ` +
+		`schedule=[{"kind":"total-outage","at_ns":"61s"}]`
 	byType := map[reflect.Type]string{reflect.TypeFor[bool](): "true", reflect.TypeFor[int](): "4",
 		reflect.TypeFor[uint64](): "20", reflect.TypeFor[time.Duration](): `"300ms"`}
 	special := map[string]struct{ value, needs string }{
@@ -230,6 +232,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"lists":               {"", "agents=1"},
 		"faults.impatient":    {"", `schedule=[{"kind":"twin"}]`},
 		"floods":              {flood, cpu}, "straggler": {"", cpu + " floods=" + flood}, "upkeep": {"", "restores=true"},
+		"fleet.size": {"20000", fleet}, "fleet.load_percent": {"40", fleet}, "fleet.outage_ns": {"", fleet},
 	}
 	hash := func(settings string) (string, error) {
 		o, err := readOptions(withKeys(strings.Fields(short + " " + settings)...))
