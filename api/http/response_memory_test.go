@@ -5,14 +5,19 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
 	"concord/api/admission"
+	"concord/api/endpoint"
+	"concord/catalog"
 	"concord/internal/loglimit"
 	"concord/wire"
 )
@@ -32,6 +37,65 @@ func TestAQueryWhoseResponseFoundNoMemoryDoesNotBlockAgain(t *testing.T) {
 		again.reply <- answer(list)
 		a.readsList(len(list))
 	}
+}
+
+const entriesOfALargeList = 2 * admission.LargeResponse / admission.EntrySize
+
+// cachedScript keeps its Agent, which the cache asks for the client's permissions.
+type cachedScript struct{ script }
+
+func (f cachedScript) As(string) endpoint.Agent { return f }
+
+func TestACachedQueryWhoseResponseFoundNoMemoryDoesNotBlockAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		back := cachedScript{script{Agent: &fake{}, reads: make(chan scripted, 10)}}
+		s := New(Config{Config: inDC1}, back, hclog.NewNullLogger())
+		defer s.cancel()
+		var other admission.Request
+		require.True(t, s.limits.Hold(&other, admission.Caller{}, t, admission.ResponseMemory))
+		r, w := newRequest(http.MethodGet, "/v1/catalog/services?cached&index=7&wait=1m")
+		var client sync.WaitGroup
+		client.Go(func() { s.ServeHTTP(w, r) })
+		services := map[string][]string{}
+		for i := range entriesOfALargeList {
+			services[fmt.Sprint("web", i)] = nil
+		}
+		(<-back.reads).reply <- answer(services)
+		time.Sleep(time.Minute + 5*time.Second) // the wait and its jitter
+		require.Equal(t, 1, s.limits.Responses.Waiting())
+		freed := time.Now()
+		other.Release()
+		client.Wait()
+		require.Zero(t, time.Since(freed))
+		require.Equal(t, http.StatusOK, w.Code)
+		require.Equal(t, entriesOfALargeList, strings.Count(w.Body.String(), "web"))
+	})
+}
+
+func TestAQueryThatWaitsForAnotherHashHoldsNoMemory(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		one := []*catalog.Peering{{Name: "p", State: catalog.PeeringPending}}
+		back := &fake{resp: answer(slices.Repeat(one, entriesOfALargeList))}
+		cfg := Config{Config: inDC1}
+		cfg.Peering = true
+		s := New(cfg, back, hclog.NewNullLogger())
+		defer s.cancel()
+		r, first := newRequest(http.MethodGet, "/v1/peerings")
+		s.ServeHTTP(first, r)
+		require.Equal(t, http.StatusOK, first.Code, first.Body)
+		r, w := newRequest(http.MethodGet, "/v1/peerings?wait=5s&hash="+first.Header().Get("X-Consul-Contenthash"))
+		var client sync.WaitGroup
+		begun := time.Now()
+		client.Go(func() { s.ServeHTTP(w, r) })
+		synctest.Wait()
+		held := s.limits.Responses.Used()
+		client.Wait()
+		require.Zero(t, held)
+		require.GreaterOrEqual(t, time.Since(begun), 5*time.Second)
+		require.Equal(t, first.Body.Len(), w.Body.Len())
+	})
 }
 
 func TestAResponseThatWasTooOldIsNotHeldDuringTheWaitAtTheLeader(t *testing.T) {
