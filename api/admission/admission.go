@@ -35,6 +35,7 @@ type Limits struct {
 	ConsulAgents *ConsulAgents
 
 	smallWrites, largeWrites [destinations]writeBudget
+	trials                   *blocking.Budget // bytes of bodies that are read ahead
 	reads                    readBudget
 	responses                responses
 	reserved                 atomic.Int64 // the part of Bodies that uploads have not allocated yet
@@ -50,12 +51,13 @@ type Limits struct {
 // New returns limits of which nothing is used.
 func New(cfg Config) *Limits {
 	of := func(limit int) *blocking.Budget { return blocking.New(budget.Config{Limit: limit}) }
-	processors := runtime.GOMAXPROCS(0)
+	processors, bodies := runtime.GOMAXPROCS(0), max(bodyMemory, minBodies*cfg.MaxBody)
 	l := &Limits{
-		Bodies:    of(max(bodyMemory, minBodies*cfg.MaxBody)),
+		Bodies:    of(bodies),
 		Responses: blocking.New(budget.Config{Limit: ResponseMemory, Exact: true}),
 		Pages:     of(maxPages),
 		Encoders:  of(max(1, processors/2)),
+		trials:    of(bodies / spareShare),
 		reads:     readBudget{Budget: of(readsAtOnce * processors), base: readsAtOnce * processors, idle: processorsIdle},
 		responses: responses{values: map[uintptr]*sharedValue{}, sizes: map[question]int{}},
 

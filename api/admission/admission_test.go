@@ -26,7 +26,7 @@ func withAgent(t *testing.T, test func(*testing.T, *agent)) {
 		a := &agent{Limits: New(Config{})}
 		test(t, a)
 		a.Wait()
-		used := a.Bodies.Used() + a.Responses.Used() + a.reads.Used() + len(a.responses.values) + int(a.reserved.Load())
+		used := a.Bodies.Used() + a.trials.Used() + a.Responses.Used() + a.reads.Used() + len(a.responses.values) + int(a.reserved.Load())
 		for to := range destinations {
 			used += a.smallWrites[to].Used() + a.largeWrites[to].Used()
 		}

@@ -41,8 +41,14 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 	r.slot.release()
 	r.slot, r.body = s, b
 	err := w.acquire(ctx, s.of, &s.Claim, WriteCost+size)
-	if err == nil {
-		err = w.acquire(ctx, l.Bodies, &b.Claim, size)
+	if err == nil && !l.Bodies.Try(&b.Claim, size) {
+		t, waited := &trial{source: source}, w.clock.elapsed()
+		passed := t.run(l, size-LargeBody)
+		source, w.clock.arrived = t, time.Now().Add(-waited) // the trial was the client's own time
+		if !passed || !l.Bodies.Exceed(&b.Claim, size, l.Bodies.Limit()/spareShare) {
+			err = w.acquire(ctx, l.Bodies, &b.Claim, size)
+		}
+		l.trials.Release(&t.Claim)
 	}
 	if err != nil {
 		r.Release()

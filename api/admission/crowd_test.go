@@ -1,8 +1,11 @@
 package admission
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"io"
+	"math/bits"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -11,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"concord/catalog"
+	"concord/internal/budget"
 	"concord/internal/sleep"
 	"concord/wire"
 )
@@ -277,4 +281,84 @@ func TestQueriesWhoseWaitsEndTogetherDoNotWaitAgain(t *testing.T) {
 		a.Wait()
 		assert.LessOrEqual(t, time.Since(begun), wait+5*sending)
 	})
+}
+
+func TestAFastUploadPassesASlowCrowdOfItsOwnCallerAndSize(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ uploads, rate int }{{140, 3000}, {140, 6000}, {190, 6000}, {190, 15_000}, {190, 37_000}} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			for range c.uploads {
+				client := &trickle{newClient(0), 4000, c.rate}
+				defer client.hangUp()
+				a.crowd(1, func() { a.store(Caller{Client: client}, client, value-1) })
+			}
+			time.Sleep(5 * time.Second)
+			for range 50 {
+				assert.Less(t, timed(func() { assert.True(t, a.store(Caller{}, newClient(0), 300_000), c) }), time.Second, c)
+			}
+		})
+	}
+}
+
+func TestFastUploadsThatStayTakeOnlyTheSpareMemory(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var taken atomic.Int64
+		a.crowd(400, func() {
+			var r Request
+			defer r.Release()
+			source := readerFunc(func(p []byte) (int, error) {
+				taken.Add(int64(len(p)))
+				return len(p), nil
+			})
+			a.ReadBody(ctx, &r, Caller{}, ToAgent, value, source, func(body io.Reader) int {
+				_, _ = io.ReadFull(body, make([]byte, value-LargeBody))
+				return value
+			})
+			r.slot.release() // so that only memory holds up the others
+			r.slot = nil
+			<-ctx.Done()
+		})
+		time.Sleep(5 * time.Second)
+		assert.Greater(t, int(taken.Load()), bodyMemory)
+		assert.LessOrEqual(t, int(taken.Load()), bodyMemory*3/2)
+	})
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func TestABodyThatWasReadAheadKeepsItsBytesAndItsEnd(t *testing.T) {
+	t.Parallel()
+	sent := bytes.Repeat([]byte("0123456789"), 20_000)
+	for _, pause := range []time.Duration{0, time.Second} {
+		for _, end := range []error{io.EOF, io.ErrUnexpectedEOF} {
+			withAgent(t, func(t *testing.T, a *agent) {
+				var full budget.Claim
+				a.Bodies.Resize(&full, bodyMemory)
+				full.Class = strconv.Itoa(bits.Len(value))
+				a.Go(func() { time.Sleep(5 * time.Second); a.Bodies.Release(&full) })
+				rest, last := bytes.NewReader(sent), end
+				source := readerFunc(func(p []byte) (n int, err error) {
+					if time.Sleep(pause); rest.Len() > 0 {
+						return rest.Read(p[:min(len(p), 7000)])
+					}
+					err, last = last, io.EOF // net/http reports a cut only once
+					return 0, err
+				})
+				var r Request
+				defer r.Release()
+				assert.Nil(t, a.ReadBody(t.Context(), &r, Caller{}, ToAgent, value, source, func(body io.Reader) int {
+					var got bytes.Buffer
+					_, err := got.ReadFrom(body)
+					assert.Equal(t, end, cmp.Or(err, io.EOF))
+					assert.True(t, bytes.Equal(sent, got.Bytes()))
+					return got.Len()
+				}))
+			})
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/internal/budget"
 	"concord/internal/waittime"
 	"concord/wire"
 )
@@ -122,6 +123,9 @@ func TestAnEvictedWriteSaysThatItsOutcomeIsUnknown(t *testing.T) {
 	t.Parallel()
 	withAgent(t, func(t *testing.T, a *agent) {
 		a.Bodies.SetLimit(4 * value)
+		var others budget.Claim // without room for a trial, the bystander needs the memory of a write
+		a.trials.Resize(&others, a.trials.Limit())
+		defer a.trials.Release(&others)
 		var evicted, stored atomic.Int64
 		a.crowd(4, func() {
 			resp := a.put("", newClient(0), wire.Request{Command: zeros, Datacenter: "far"}, respondAfter(time.Minute, wire.OK))

@@ -116,6 +116,15 @@ func (b *Budget) Try(now time.Duration, c *Claim, n int) bool {
 	return true
 }
 
+// Exceed adds n units to a claim ahead of the queue, if the limit is then exceeded by at most spare.
+func (b *Budget) Exceed(now time.Duration, c *Claim, n, spare int) bool {
+	if b.used+n > b.cfg.Limit+spare {
+		return false
+	}
+	b.grant(now, c, c.held+n)
+	return true
+}
+
 // Acquire adds n units to a claim in its turn, which may be at once, and then calls granted. That may use the budget.
 // n must be positive, and the claim must not be waiting already.
 //

@@ -102,6 +102,12 @@ func (b *Budget) Try(c *budget.Claim, n int) bool {
 	return b.core.Try(b.lock(), c, n)
 }
 
+// Exceed is [budget.Budget.Exceed].
+func (b *Budget) Exceed(c *budget.Claim, n, spare int) bool {
+	defer b.unlock()
+	return b.core.Exceed(b.lock(), c, n, spare)
+}
+
 // Seize is [budget.Budget.Seize].
 func (b *Budget) Seize(c *budget.Claim, n int) bool {
 	defer b.unlock()
