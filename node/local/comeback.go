@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/internal/tick"
 )
 
 // ComebackTime is how long the leader waits for the sync of an agent whose node has failed and is back in gossip
@@ -18,6 +19,7 @@ type comeback struct {
 	reports int    // since serfHealth is critical
 	// hurryUntil is when the leader stops waiting, if this agent's last refutation was that of a failure.
 	hurryUntil time.Duration
+	refuted    bool // since the servers last responded to a full sync
 }
 
 // MayHaveFailed tells that this agent has refuted a claim in gossip, so the leader may be waiting for its sync. A
@@ -25,8 +27,12 @@ type comeback struct {
 func (l *State) MayHaveFailed(now time.Duration) {
 	l.now = now
 	s := &l.sync
-	s.comeback.hurryUntil = now + ComebackTime
-	if s.failures > 0 && l.hurries() {
+	s.comeback.hurryUntil, s.comeback.refuted = now+ComebackTime, true
+	hurries := l.hurries()
+	if hurries {
+		s.failures = 0 // a request under way may fail only after the hurry
+	}
+	if hurries && l.timers.at(timerKey{kind: timerRetry}) != tick.Never {
 		l.syncBy(now)
 	} else if s.deniedReads == 0 { // a denied read has a schedule of its own
 		l.syncBy(max(l.soon(s.scale()), s.comparedAt+watchSpacing))
@@ -34,10 +40,13 @@ func (l *State) MayHaveFailed(now time.Duration) {
 	l.settle()
 }
 
-// hurries tells whether the catalog may be about to serve what this agent has since changed. Only then does it skip the
-// delays that spread the syncs of a cluster.
-func (l *State) hurries() bool {
-	if l.now >= l.sync.comeback.hurryUntil || l.sync.starting() {
+// hurries tells whether the catalog may be about to serve what this agent has since changed, so that it skips its
+// backoff.
+func (l *State) hurries() bool { return l.now < l.sync.comeback.hurryUntil && l.hasUrgentChanges() }
+
+// hasUrgentChanges tells whether the catalog may have an instance as fit that this agent has changed or knows as unfit.
+func (l *State) hasUrgentChanges() bool {
+	if l.sync.starting() {
 		return false
 	}
 	for _, s := range l.services { // in whatever order

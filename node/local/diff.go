@@ -22,6 +22,7 @@ func (l *State) compared(reply Reply) {
 		l.readDenied("Permission denied: the token may not read this node")
 		return
 	}
+	l.sync.comeback.refuted = false
 	l.sync.failures, l.sync.comparedAt, l.sync.deniedReads, l.sync.resendAt = 0, l.now, 0, 0
 	interval := l.cfg.SyncInterval
 	l.timers.set(timerKey{kind: timerFullSync}, l.now+interval+l.rng.Duration(0, l.sync.scale()*interval))
@@ -58,7 +59,7 @@ func (l *State) NameIsTaken() bool { return l.sync.foreign && !l.sync.nodeInSync
 // repeats the read sooner, because a new token may not have reached the servers yet.
 func (l *State) readDenied(why string) {
 	s := &l.sync
-	s.failures, s.deniedReads, s.nodeInSync = 0, s.deniedReads+1, false
+	s.failures, s.deniedReads, s.nodeInSync, s.comeback.refuted = 0, s.deniedReads+1, false, false
 	l.timers.set(timerKey{kind: timerFullSync}, l.now+l.backoff(s.deniedReads))
 	l.agentDenied("Full sync blocked by ACLs: replace the token with 'acl set-agent-token agent'", why)
 	if l.now >= s.resendAt {

@@ -121,7 +121,7 @@ func (l *State) SetClusterSize(n int) { l.sync.clusterSize = max(1, n) }
 func (l *State) ServerUp(now time.Duration) {
 	l.now = now
 	at := l.soon(l.sync.scale())
-	if l.hurries() {
+	if l.hurries() || l.sync.comeback.refuted && l.hasUrgentChanges() { // gossip may show a server long after a refutation
 		at = now
 	}
 	l.sync.failures, l.sync.resendAt = 0, 0
@@ -466,7 +466,8 @@ func (l *State) failed(err error) {
 	l.sync.wantFull, l.sync.resendAt = true, 0
 	wait := l.backoff(l.sync.failures)
 	if l.hurries() {
-		wait = min(wait, l.cfg.RetryInterval)
+		// These attempts do not count, or the first wait after the hurry would be the longest.
+		l.sync.failures, wait = 0, min(wait, l.cfg.RetryInterval)
 	}
 	l.log(LevelError, "failed to sync remote state, will retry", "error", err, "wait", wait.Round(time.Millisecond))
 	l.timers.set(timerKey{kind: timerRetry}, l.now+wait)
