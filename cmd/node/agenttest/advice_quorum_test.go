@@ -3,6 +3,7 @@ package agenttest
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/sim/memnet"
+	"concord/wire"
 )
 
 const recoverText = "Start every server that still has its data, and ask the doctor again. If there is still no " +
@@ -208,6 +210,23 @@ var quorumRemedies = []remedy{
 			o.logs(o.servers[0], "open the server port between them, and read the log of the first")
 			o.consult(o.servers[0])
 			open()
+			o.form()
+		}},
+		{"set advertise_addr", onlyOpen, func(o *operator) {
+			first, odd := o.servers[0], o.servers[2]
+			// The server with the lowest ID founds the cluster, even if the others cannot reach it. That is another finding.
+			odd.Config = append(odd.Config, `node_id = "ffffffff-ffff-4fff-8fff-ffffffffffff"`)
+			right, wrong := odd.IP, o.NewIP()
+			odd.Host.SetAddrs(right, wrong)
+			odd.IP, odd.Config = netip.IPv4Unspecified(), append(odd.Config, fmt.Sprintf(`advertise_addr = "%s"`, wrong))
+			o.Net.Add(memnet.Rule{Loss: 1, Match: func(p memnet.Packet) bool { return p.To.Addr() == wrong }})
+			o.start(o.servers[:3]...)
+			o.logs(first, wire.UnconfirmedRemedy)
+			require.Contains(o, first.Log(), odd.Name+" at "+wrong.String()+":8301")
+			o.consult(first)
+			odd.Stop()
+			odd.IP, odd.Config[len(odd.Config)-1] = right, fmt.Sprintf(`advertise_addr = "%s"`, right)
+			odd.Start()
 			o.form()
 		}},
 	}},

@@ -36,6 +36,7 @@ var systemTierAdvice = []string{
 	"data-gone/mount the volumes/open",
 	"primary-emptied/restore/open",
 	"primary-emptied/accept the loss/open",
+	"not-bootstrapped/set advertise_addr/open",
 }
 
 // The search tier has all cases that TestAdvice leaves out.
