@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"concord/api/endpoint"
+	apiendpoint "concord/api/endpoint"
 )
 
 // waitingForKeys counts the blocking queries on keys that the servers of an agent's datacenter have.
 func (a *Agent) waitingForKeys() (count int) {
-	var report struct{ Clients []endpoint.ClientRow }
+	var report struct{ Clients []apiendpoint.ClientRow }
 	a.JSON("/v1/operator/clients?by=name", &report)
 	for _, row := range report.Clients {
 		if strings.HasPrefix(row.Name, "key:") {
