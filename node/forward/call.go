@@ -111,7 +111,6 @@ type retries struct {
 	overdue        []uint64         // the attempts that were given up, whose responses are still accepted
 	lost           int              // how many attempts were repeated because their targets did not have them
 	queued         time.Duration    // how long the last late attempt had queued, unless a pause has followed
-	lateTrip       time.Duration    // the round trip of the last attempt that was late after a long time
 	waitedAtRelay  bool             // a target has refused an attempt as late after it had that for long
 	outdated       []transport.Addr // the targets that could not read it
 	unreached      []transport.Addr // the targets that a dispensable call could not connect to

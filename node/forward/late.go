@@ -60,11 +60,7 @@ func (f *Forwarder) allowedRoundTrip(c *Call) time.Duration {
 	if !c.Write.HasID() {
 		return f.host.Clock.RoundTrip(c.attempt.target)
 	}
-	trip := f.usualRoundTrip(c.attempt.target)
-	if trip > MaxTransit { // the median lags behind a queue that grows, and a stall must not count in full
-		trip = min(max(trip, c.retries.lateTrip), 2*trip)
-	}
-	return min(trip, max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
+	return min(f.usualRoundTrip(c.attempt.target), max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
 }
 
 // usualRoundTrip is the shortest recent one, except on a congested link. Most round trips there exceed the shortest by
@@ -194,7 +190,7 @@ func (f *Forwarder) noteQueueing(c *Call, a *attempt, resp *wire.Response) {
 		return
 	}
 	if a.bytes <= Bulk {
-		r.lateTrip, r.waitedAtRelay = took-resp.Took, r.waitedAtRelay || resp.Took > AttemptTimeout
+		r.waitedAtRelay = r.waitedAtRelay || resp.Took > AttemptTimeout
 		if r.queued, took = took, min(took, r.queued); took > 0 {
 			longest := took * (took / time.Millisecond) / 1000
 			r.queued, t.notBefore = 0, min(f.now+f.jitter.Duration(0, longest), c.Deadline-took)
