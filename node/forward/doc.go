@@ -42,7 +42,7 @@
 //   - its connection broke after it was sent;
 //   - the response is Unknown, as from a leader that has stepped down; or
 //   - it is overdue, and its target is silent (overdue.go) or does not have it (inquiry.go). A command with an ID is
-//     overdue after [AttemptTimeout] and the time on the network. No inquiry covers one that is larger than [Bulk].
+//     overdue after [AttemptTimeout] and the time on the network. No inquiry covers one whose request may exceed [Bulk].
 //
 // Such a write is retried only if it has an ID, and only by the first agent: no relay knows whether the client still
 // waits. A write without an ID waits for the response to its one attempt. A procedure stops waiting once its target

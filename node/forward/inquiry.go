@@ -95,11 +95,23 @@ func (f *Forwarder) onMissed(c *Call, _ input) {
 	f.distrust(c)
 }
 
+// noteLoss counts a write as missed if its relay has given it up after an inquiry, so that the retry takes another
+// server, and stays there longer.
+func (f *Forwarder) noteLoss(c *Call, resp *wire.Response) {
+	if resp.Code == wire.Unknown && !resp.Final && !c.relayed && isSmallWrite(c) && f.now-c.attempt.sent >= AttemptTimeout {
+		c.retries.lost++
+		f.demote(c.attempt.target)
+	}
+}
+
 // UnderWay responds to wire.WhoAreYou.Writes. It returns the writes that this leader works on, and those that this
 // server has sent to a target which seems to have them.
 func (f *Forwarder) UnderWay(writes []wire.WriteID) (underWay []wire.WriteID) {
 	for _, id := range writes[:min(len(writes), maxInquired)] {
-		if c := f.writes[id]; c != nil && f.trusts(&c.attempt) || c == nil && f.running[id] != nil {
+		switch c := f.writes[id]; {
+		case c != nil && f.trusts(&c.attempt):
+			c.attempt.watch.confirmed, underWay = true, append(underWay, id)
+		case c == nil && f.running[id] != nil:
 			underWay = append(underWay, id)
 		}
 	}

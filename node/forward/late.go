@@ -196,7 +196,7 @@ func (f *Forwarder) noteQueueing(c *Call, a *attempt, resp *wire.Response) {
 			r.queued, t.notBefore = 0, min(f.now+f.jitter.Duration(0, longest), c.Deadline-took)
 		}
 	}
-	f.prolongHold(c, max(0, t.notBefore-f.now)+f.HoldTimeout)
+	f.prolongHold(c, f.HoldTimeout)
 }
 
 // failUnreachable fails a write whose late attempts have found no path to another datacenter, or no leader there, for

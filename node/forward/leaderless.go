@@ -31,9 +31,10 @@ func (f *Forwarder) deductWait(c *Call) {
 	t.holdUntil = min(t.holdUntil, c.Deadline, max(least, f.holdFrom(c)+f.HoldTimeout))
 }
 
-// prolongHold gives a call more time to find a leader, unless a poll shows that there is none.
+// prolongHold gives a call more time to find a leader, unless a poll shows that there is none. That time begins after
+// a pause of the call.
 func (f *Forwarder) prolongHold(c *Call, by time.Duration) {
-	c.times.holdUntil = min(c.Deadline, f.now+by)
+	c.times.holdUntil = min(c.Deadline, max(f.now, c.times.notBefore)+by)
 	needsLeader := c.Req.Writes() || c.Req.Read != nil && c.Req.Read.Consistency != wire.Stale && c.BlockUntil == 0
 	if needsLeader && c.silence.poll == nil && c.Origin.Token != 0 && !c.Abandoned() && !f.forOtherDatacenter(c.Req) {
 		f.planPoll(c, f.now+MaxTransit)

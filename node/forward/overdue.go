@@ -20,6 +20,8 @@ const (
 	AttemptTimeout = MaxTransit + 200*time.Millisecond
 	// Bulk is the size in bytes above which a request holds up others on its link: a quarter of a second at 1 Mbit/s.
 	Bulk = 32 << 10
+	// headerBytes is more than the request of a write takes besides its command and its token.
+	headerBytes = 1 << 10
 	// byteTime is the time for a byte on the slowest link that requests are expected to take: 0.8 Mbit/s.
 	byteTime = 10 * time.Microsecond
 	// besideBulk is how long large requests delay a small one at the most. They share its link, but not its connection.
@@ -46,6 +48,7 @@ type watch struct {
 	limit     time.Duration // how long the target has to respond after that
 	probes    int           // how often it has
 	inquireAt time.Duration // see inquiry.go; 0: never
+	confirmed bool          // this relay has told an inquirer that the write is under way
 }
 
 // contact is what all calls together know about one server.
@@ -91,7 +94,9 @@ func (f *Forwarder) expectResponse(c *Call) {
 }
 
 // isSmallWrite tells whether the attempt of a call can be retried, and takes the same connection as an inquiry.
-func isSmallWrite(c *Call) bool { return canRetry(c) && c.attempt.bytes <= Bulk }
+func isSmallWrite(c *Call) bool {
+	return canRetry(c) && c.attempt.bytes+len(c.Req.Token)+headerBytes <= Bulk
+}
 
 // canRetry tells whether a call is a write that may be sent again while an attempt is under way.
 func canRetry(c *Call) bool { return c.Write.HasID() && c.Req.Procedure == nil }
@@ -260,9 +265,11 @@ func (f *Forwarder) onProbed(c *Call, _ input) {
 }
 
 // distrust gives up the target of a small write. A relay waits on, because the response may still come. The first agent
-// learns of the trouble by its next inquiry, and this relay should choose another target for the retry.
+// learns of the trouble by its next inquiry, and this relay should choose another target for the retry. But after a
+// confirmation that inquiry is seconds away, so the relay then reports a loss at once. Silence alone is no loss: the
+// retry would join the queue of an overloaded target.
 func (f *Forwarder) distrust(c *Call) {
-	if c.relayed {
+	if c.relayed && !(c.attempt.lost && c.attempt.watch.confirmed) {
 		f.demote(c.attempt.target)
 		return
 	}

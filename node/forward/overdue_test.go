@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/wire"
 )
 
 // count runs some commands, and counts the lines with a text.
@@ -123,4 +125,81 @@ func TestWritesReturnToTheOnlyServerInReach(t *testing.T) {
 	require.Equal(t, 1, w.count("agent -> A: write #2", "put agent"))
 	require.Equal(t, 1, w.count("begins with write #1", "pass 0.8s"))
 	w.requireEmpty()
+}
+
+// One attempt that has taken longer than usual must not extend the time in which an abandoned write can be applied.
+func TestALateAttemptEarnsNoLongerDeadline(t *testing.T) {
+	t.Parallel()
+	const usual = 8 * time.Second
+	w := newWorld(t)
+	clocks := w.node("A").f.host.Clock
+	for i := range time.Duration(3) {
+		clocks.Measure("leader", i*usual, (i+1)*usual, 0)
+	}
+	w.count("", "stall A leader; put A")
+	w.queue(15 * time.Second)
+	last := w.inFlight[len(w.inFlight)-1].req
+	require.NotNil(t, last.Command)
+	require.LessOrEqual(t, last.Until-w.node("leader").f.elapsed(), MaxTransit+usual)
+	w.run("mend A leader")
+	w.requireEmpty()
+}
+
+// The refusal of an earlier attempt begins a pause while another attempt is under way, whose server then falls silent.
+func TestAPauseIsNoTimeWithoutALeader(t *testing.T) {
+	t.Parallel()
+	const writes = 20
+	w := newWorld(t)
+	w.count("", "stall agent A; stall agent B; "+strings.Repeat("put agent; ", writes)+"pass 5s")
+	require.Equal(t, writes, w.count("begins with", "mend agent A; pass 2s"))
+	require.Equal(t, writes, w.count("B -> agent: Late", "mend agent B"))
+	require.Equal(t, writes, w.count("agent -> client", "cut A agent; commit leader; pass 40s"))
+	require.NotContains(t, strings.Join(w.lines, "\n"), "Unknown")
+	w.requireEmpty()
+}
+
+// The next inquiry is seconds away once a relay has confirmed a write.
+func TestARelayTakesItsConfirmationBack(t *testing.T) {
+	t.Parallel()
+	const frozen = "cut leader A; cut leader B; cut A leader; cut B leader; "
+	const failover = "cutoff A; elect B; wake A; "
+	for name, c := range map[string]struct{ before, after string }{
+		"the write was lost":         {"cut A leader; put agent; mend A leader; pass 0.6s", "pass 0.2s"},
+		"the leader has frozen":      {"put agent; pass 0.5s; " + frozen + "pass 0.7s", failover + "pass 0.1s"},
+		"an upload delays the probe": {frozen + "put A large; put agent; pass 0.8s", failover + "pass 0.1s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			require.Zero(t, w.count(", retry", c.before))
+			require.Equal(t, 1, w.count("agent -> B: write", c.after))
+			w.requireEmpty()
+		})
+	}
+}
+
+// A leader that misses a probe may only have a full inbox, and one of an earlier release confirms nothing.
+func TestARelayCausesFewRetriesAtALiveLeader(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	require.Zero(t, w.count(", retry", "put agent; pass 0.8s; stall leader A; pass 1.2s; mend leader A; pass 10s"))
+	w.requireEmpty()
+	w = newWorld(t)
+	require.LessOrEqual(t, w.count("-> leader: write", "mute leader; put agent; pass 20s"), 5)
+	w.requireEmpty()
+}
+
+// The size of the whole request decides on its connection, and an inquiry on another one could overtake it.
+func TestNoInquiryFollowsABulkRequest(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		command, token int
+		bulk           bool
+	}{{Bulk - 2000, 36, false}, {Bulk - 1, 0, true}, {Bulk - 2000, 2000, true}} {
+		w := newWorld(t)
+		w.run("stall A leader")
+		w.node("A").request(&wire.Request{Command: make([]byte, c.command), Token: strings.Repeat("t", c.token)})
+		require.Equal(t, c.bulk, len(wire.AppendRequest(nil, w.inFlight[0].req)) > Bulk)
+		require.Equal(t, c.bulk, w.count("inquiry", "mend A leader; pass 3s") == 0, c)
+		w.requireEmpty()
+	}
 }

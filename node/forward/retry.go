@@ -40,6 +40,7 @@ func (f *Forwarder) onResponse(c *Call, in input) {
 		f.demote(c.attempt.target) // another server may know more
 		c.retries.leaderless = resp.Why() == wire.ReasonNoLeader
 	}
+	f.noteLoss(c, resp)
 	if resp.Why() == wire.ReasonMayBeApplied {
 		c.noteUnknown(resp)
 	}

@@ -196,10 +196,14 @@ func (f *Forwarder) OnServerFailed(server transport.Addr) {
 }
 
 // Recall routes some of the sent calls again. Writes stay with their targets, because they may have arrived. But if the
-// bytes in flight would keep them from becoming overdue soon, their targets are probed at once.
+// bytes in flight would keep them from becoming overdue soon, their targets are probed at once. A relay takes a
+// small write for lost, so that the first agent retries it.
 func (f *Forwarder) Recall(which func(*Call) bool) {
 	for _, id := range f.attemptsOf(func(c *Call) bool { return !c.Req.Once() && which(c) }) {
 		f.stepAttempt(id, recalled, input{})
+	}
+	for _, id := range f.attemptsOf(func(c *Call) bool { return c.relayed && isSmallWrite(c) && which(c) }) {
+		f.stepAttempt(id, missed, input{})
 	}
 	if byteTime*time.Duration(f.bytes) <= AttemptTimeout {
 		return
