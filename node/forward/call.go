@@ -111,6 +111,7 @@ type retries struct {
 	overdue        []uint64         // the attempts that were given up, whose responses are still accepted
 	lost           int              // how many attempts were repeated because their targets did not have them
 	queued         time.Duration    // how long the last late attempt had queued, unless a pause has followed
+	queuedUntil    time.Duration    // when that attempt was refused
 	waitedAtRelay  bool             // a target has refused an attempt as late after it had that for long
 	outdated       []transport.Addr // the targets that could not read it
 	unreached      []transport.Addr // the targets that a dispensable call could not connect to

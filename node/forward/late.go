@@ -191,6 +191,11 @@ func (f *Forwarder) noteQueueing(c *Call, a *attempt, resp *wire.Response) {
 	}
 	if a.bytes <= Bulk {
 		r.waitedAtRelay = r.waitedAtRelay || resp.Took > AttemptTimeout
+		if a.sent < r.queuedUntil { // it has waited beside the last one, so both show the same queue
+			f.prolongHold(c, f.HoldTimeout)
+			return
+		}
+		r.queuedUntil = f.now
 		if r.queued, took = took, min(took, r.queued); took > 0 {
 			longest := took * (took / time.Millisecond) / 1000
 			r.queued, t.notBefore = 0, min(f.now+f.jitter.Duration(0, longest), c.Deadline-took)
