@@ -36,6 +36,9 @@ func late(seed uint64) Options {
 			o.Faults.Every[kind] = every
 		}
 	}
+	if o.Servers == 3 { // five servers have enough to do with the other faults
+		o.Faults.Every[oldResponses.name] = r.Duration(oldResponses.lo, oldResponses.hi)
+	}
 	return o
 }
 

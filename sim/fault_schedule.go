@@ -55,7 +55,8 @@ func allFaultKinds() []faultKind {
 	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
 		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds,
 		turnoverFaultKinds, wallFaultKinds, startFaultKinds,
-		refusalFaultKinds, ailmentKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds, outageKinds)
+		refusalFaultKinds, ailmentKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds, outageKinds,
+		[]faultKind{oldResponses})
 }
 
 func kindOf(name string) *faultKind {

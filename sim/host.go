@@ -53,6 +53,7 @@ type Host struct {
 	wall       virtual.Clock
 	lease      leaseFault
 	mail       mailbox
+	echo       echo
 	slow       time.Duration  // how long each input takes
 	busy       time.Duration  // until then it works on earlier inputs
 	doomed     bool           // its disk was corrupted and it has not started from it since

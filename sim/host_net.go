@@ -19,6 +19,7 @@ func (h *Host) Send(e transport.Envelope) {
 		h.loop.sent += len(e.Payload)
 	}
 	h.sendsResponse(&e)
+	h.echoResponses(&e)
 	h.w.tracer.send(h, &e)
 	h.w.net.send(h, e)
 }
@@ -38,6 +39,7 @@ func (h *Host) deliver(from *Host, e transport.Envelope) {
 	if e.Class == transport.WANGossip && from.w != h.w && h.w.run.Remote.Routers {
 		e.From = transport.Addr(from.outside)
 	}
+	h.keepResponse(&e)
 	h.receive(e)
 }
 

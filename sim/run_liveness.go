@@ -33,12 +33,34 @@ func (w *World) keepLive() {
 			h.later(r.Duration(0, 10*second), "restart", h.restart)
 		}
 	}
+	if w.Options.StalledHeartbeats {
+		w.stallHeartbeats()
+	}
 	var names []string
 	for _, h := range core {
 		names = append(names, h.name)
 	}
 	w.note("liveness mode: the core is %s", strings.Join(names, " "))
 	w.demandProgress(slices.Concat(core, w.hosts[w.Options.Servers:]))
+}
+
+// stallHeartbeats loses all packets of Raft's urgent lane for longer than a leader waits for its quorum. Random loss does
+// that to a connection only in one of many runs. It begins once the core must have a leader, which must then stay.
+func (w *World) stallHeartbeats() {
+	end := w.Now() + w.Options.Liveness
+	var stall func()
+	stall = func() {
+		leader := w.leader()
+		if leader == nil || w.Now() >= end {
+			return
+		}
+		timeout := leader.node.Config().Raft.ElectionTimeout
+		w.cover("the connections for heartbeats stall")
+		w.note("the connections for heartbeats stall")
+		w.net.urgentFrom = min(w.Now()+5*timeout/2, end)
+		w.After(6*timeout, "stall", -1, stall)
+	}
+	w.After(maxLeaderless, "stall", -1, stall)
 }
 
 // pickCore draws servers until they can elect a leader, and perhaps more. It tries to leave out one that is in use.

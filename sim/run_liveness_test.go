@@ -12,12 +12,14 @@ import (
 func TestLiveness(t *testing.T) {
 	long(t)
 	t.Parallel()
-	outside := 0
+	outside, stalls := 0, 0
 	for s := uint64(goldenSeeds + 1); s <= uint64(len(conditions)); s++ {
 		r := presetSeed{"liveness", s}.report(t)
 		require.NoError(t, r.Err())
 		outside += r.Stats.Coverage["a server outside the core"]
+		stalls += r.Stats.Coverage["the connections for heartbeats stall"]
 	}
+	require.Greater(t, stalls, maxElections, "too few stalls to tell whether they depose the leader")
 	require.Positive(t, outside, "each core was the whole cluster")
 }
 

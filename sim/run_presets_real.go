@@ -54,6 +54,8 @@ var conditions = [...]func(*Options, *prng.Rand){
 	0: func(o *Options, _ *prng.Rand) {
 		if o.Seed%12 == 0 {
 			o.Servers, o.StrandedLeader = 5, true
+		} else {
+			o.StalledHeartbeats, o.Liveness, o.Quiet = true, 120*second, true
 		}
 	},
 	1: func(o *Options, r *prng.Rand) { // all servers on thin links

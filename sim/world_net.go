@@ -32,6 +32,8 @@ type network struct {
 	conns  map[uint64]*conn // by Envelope.Conn
 	open   []*conn
 	pinged map[int]time.Duration // when a host last probed all its connections
+
+	urgentFrom time.Duration // until then Raft's urgent lane loses all packets
 }
 
 // connectedLives are those in which two hosts have a connection.

@@ -94,6 +94,11 @@ func (p *peer) tell(what transport.EventType, unsent ...transport.Envelope) {
 	p.n.tell(p.host, p.to, p.lane.class, what, 0, payloads...)
 }
 
+// isStalled tells whether the packets of this conversation are lost, although others on its link arrive.
+func (p *peer) isStalled() bool {
+	return p.n.w.Now() < p.n.urgentFrom && p.lane == lane{transport.Raft, transport.Urgent}
+}
+
 // later calls f after a while, unless the dialler crashes before.
 func (p *peer) later(d time.Duration, f func()) { p.host.later(d, "dial", f) }
 
@@ -128,7 +133,7 @@ func (p *peer) handshake(deadline time.Duration, done func(*Host, transport.Even
 		l = link{From: p.from, To: to.index}
 	}
 	switch {
-	case to == nil || to.state == hostPaused || !n.Connected(l) || n.Loses(l) || n.Loses(l.Reverse()):
+	case to == nil || to.state == hostPaused || !n.Connected(l) || p.isStalled() || n.Loses(l) || n.Loses(l.Reverse()):
 		if left := deadline - n.w.Now(); left <= synTimeout {
 			p.later(left, func() { done(nil, transport.Unreachable) })
 		} else {

@@ -42,7 +42,9 @@ type frame struct {
 
 func (s *stream) link() link { return s.from.linkTo(s.to) }
 
-func (s *stream) isCut() bool { return s.conn.forgotten || s.n.IsCut(s.link()) }
+func (s *stream) isCut() bool {
+	return s.conn.forgotten || s.conn.peer.isStalled() || s.n.IsCut(s.link())
+}
 
 // write queues a message. It returns false if the queue is full.
 func (s *stream) write(e transport.Envelope) bool {

@@ -33,7 +33,7 @@ var proposals = []Mutant{
 	{Name: "unknown-told-as-failed", What: "when a leader steps down, its clients hear that their writes failed", File: "node/forward/failures.go",
 		Old: "{Code: wire.Unknown, Err: \"leadership lost", New: "{Code: wire.Failed, Err: \"leadership lost"},
 	{Name: "same-numbers-in-each-life", What: "requests are numbered from 1 in each life of a node", File: "node/forward/forwarder.go",
-		Old: "lastID: rng.Uint64(),", New: "lastID: rng.Uint64N(1),"},
+		Preset: "late", Old: "lastID: rng.Uint64(),", New: "lastID: rng.Uint64N(1),"},
 	{Name: "applied-twice", What: "a command is applied twice", File: "node/machine/machine.go",
 		Old: "	r, topics, err := catalog.ApplyAt(", New: "	if _, _, err := catalog.Apply(line.txn(batch), line.index(e.Index), cmd, nil); err != nil {\n		return err\n	}\n	r, topics, err := catalog.ApplyAt("},
 	{Name: "apply-skipped", What: "a server leaves out a command now and then", File: "node/machine/machine.go",

@@ -33,7 +33,8 @@ var replication = []Mutant{
 	{Name: "truncates-what-matches", What: "an append truncates the entries behind it, even those that match", File: "raft/append.go",
 		Old: "ok && term == e.Term {\n\t\t\tcontinue", New: "ok && term == e.Term && e.Index <= n.log.committed {\n\t\t\tcontinue"},
 	{Name: "no-consistency-check", What: "an append is accepted whatever entry comes before it", File: "raft/append.go",
-		Old: "} else if term, ok := n.log.term(prev); !ok || term != m.PrevTerm {", New: "} else if prev > n.log.last() {"},
+		Preset: "torture", // it takes two elections while a former leader keeps entries of its own
+		Old:    "} else if term, ok := n.log.term(prev); !ok || term != m.PrevTerm {", New: "} else if prev > n.log.last() {"},
 	{Name: "commit-beyond-match", What: "a follower commits up to the leader's index, although its own log may differ there", File: "raft/append.go",
 		Old: "n.commitTo(min(m.Commit, last))", New: "n.commitTo(min(m.Commit, n.log.last()))"},
 	{Name: "stale-write-counts", What: "the write of an overwritten entry counts for the new one", File: "raft/ready.go",
@@ -44,7 +45,8 @@ var replication = []Mutant{
 
 var reads = []Mutant{
 	{Name: "read-index-alone", What: "a leader does not ask whether it still is one", File: "raft/read.go",
-		Old: "if len(r.running) == 0 || reached(n.lead, r.round, func(f *follower) uint64 { return f.round }) < r.round {", New: "if len(r.running) == 0 {"},
+		Preset: "late", // it takes reads at a leader that has a successor
+		Old:    "if len(r.running) == 0 || reached(n.lead, r.round, func(f *follower) uint64 { return f.round }) < r.round {", New: "if len(r.running) == 0 {"},
 	{Name: "read-before-first-commit", What: "a new leader serves reads before it has committed an entry of its term", File: "raft/leader.go",
 		Old: "func (n *Node) ready() bool { return n.log.committed >= n.lead.termStart }", New: "func (n *Node) ready() bool { return n.log.committed+1 >= n.lead.termStart || n.lead.uncommitted >= 0 }"},
 	{Name: "endless-lease", What: "a lease has no end", File: "raft/read.go",
