@@ -290,3 +290,46 @@ func TestARelayConfirmsNoReadThatHasOnlyJustArrived(t *testing.T) {
 		require.Equal(t, began, confirmed, "no server of dc1 has seen the read")
 	}
 }
+
+// queuedResults evaluates a server's own reads at once, but keeps their results from the node, as a long queue does.
+type queuedResults struct {
+	Env
+	host    *host
+	results []*ReadTask
+}
+
+func (q *queuedResults) Read(t ReadTask) {
+	if t.Internal == 0 {
+		q.Env.Read(t)
+		return
+	}
+	ReadFrom(q.host.machine, &t)
+	q.results = append(q.results, &t)
+}
+
+func TestAnOutdatedAnswerIsAsOldAsItsEvaluation(t *testing.T) {
+	t.Parallel()
+	const queue = 3 * time.Second
+	for _, leads := range []bool{false, true} {
+		c, server, _, index := readingCluster(t, 3)
+		if leads {
+			server = c.boss()
+		}
+		token := server.submit(keyWatch(wire.Stale, index))
+		c.pass(time.Second)
+		q := &queuedResults{Env: server.env, host: server}
+		server.env = q
+		index = c.boss().put("k").Result.Index
+		c.until("the change is evaluated", func() bool { return len(q.results) > 0 })
+		c.boss().put("k")
+		c.pass(queue)
+		server.env = q.Env
+		for _, result := range q.results {
+			server.OnDone(result)
+		}
+		resp := server.await(token)
+		requireIndex(t, index, resp)
+		require.GreaterOrEqual(t, resp.LastContact, queue, "it has lacked the second change for so long")
+		require.Less(t, resp.LastContact, forward.MaxAge)
+	}
+}

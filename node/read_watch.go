@@ -3,9 +3,11 @@ package node
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"concord/catalog"
 	"concord/internal/tick"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -40,6 +42,7 @@ type group struct {
 	dirty      bool            // a topic was touched since the evaluation began
 	answer     *catalog.Answer // of the last evaluation, nil after a change
 	applied    uint64          // index of the state that was evaluated
+	fresh      time.Duration   // server.fresh when the evaluation began
 }
 
 // waiter is one blocking read.
@@ -112,7 +115,7 @@ func (w *watches) evaluate(g *group) {
 	if g.evaluating {
 		return
 	}
-	g.evaluating, g.dirty = true, false
+	g.evaluating, g.dirty, g.fresh = true, false, w.s.fresh()
 	for _, wt := range g.waiters {
 		wt.round = true
 	}
@@ -215,7 +218,7 @@ func (t *answerBatch) leased() bool {
 }
 
 // response is the answer for a call and all like it. If no topic was touched, it is also the answer of the present
-// state.
+// state. Otherwise it is as old as its evaluation, which may have waited for seconds at a busy server.
 func (t *answerBatch) response(c *call) *wire.Response {
 	s, g := t.w.s, t.g
 	applied := g.applied
@@ -223,7 +226,9 @@ func (t *answerBatch) response(c *call) *wire.Response {
 		applied = max(applied, s.catalogIndex())
 	}
 	resp := &wire.Response{Answer: g.answer, Applied: applied}
-	s.stamp(c, resp)
+	if s.stamp(c, resp); g.dirty && resp.Consistency == wire.Stale {
+		resp.LastContact = forward.AgeAt(s.n.now, g.fresh)
+	}
 	return resp
 }
 

@@ -11,12 +11,11 @@ import (
 const ageSlack = 500 * ms
 
 // checksAges tells whether reported ages must be true in this run. They rest on leases, and on clocks of equal speed.
-// Like the judges, the check would end an unjudged run before a workload can show the harm of a bug. In a fleet, one
-// step of a server takes as long as hundreds of real ones, which ageSlack does not allow for.
+// Like the judges, the check would end an unjudged run before a workload can show the harm of a bug.
 func (w *World) checksAges() bool {
 	o := &w.Options
 	return (!o.Unjudged || o.Ailing || o.hasFault("lone-survivor")) && !o.Clusters && o.RaftWithout == 0 &&
-		w.fleet == nil && o.Faults.DriftPercent == 0 && w.checks.clocksFaulty == 0 && !w.clocksWrongSince(0)
+		o.Faults.DriftPercent == 0 && w.checks.clocksFaulty == 0 && !w.clocksWrongSince(0)
 }
 
 // checkAge sees a response from the state of a datacenter, whose LastContact was measured at a time or later.
