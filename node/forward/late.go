@@ -75,12 +75,17 @@ func (f *Forwarder) usualRoundTrip(server transport.Addr) time.Duration {
 // queueBytes is how many bytes of commands must be under way to form a queue: about one packet.
 const queueBytes = 1 << 10
 
-// learnClock notes what a response reveals of its sender's clock, and of the round trip. A server's checkups do so in
-// advance, which spares its first write on a congested link several late attempts. They do not count while writes may
-// be queueing, because they overtake those.
+// learnClock notes what a response reveals of its sender's clock. A probe counts too: the estimate falls behind while a
+// write waits, and on a lossy link the refusal that would renew it may take seconds.
+//
+// It also notes the round trip. A server's checkups measure that in advance, which spares its first write on a congested
+// link several late attempts. They do not count while writes may be queueing, because they overtake those.
 func (f *Forwarder) learnClock(a *attempt, resp *wire.Response) {
-	if resp.Now != 0 && (!isCheckup(resp) || f.isServer() && f.bytes < queueBytes) {
-		f.host.Clock.Learn(a.target, resp.Now, f.now)
+	if resp.Now == 0 {
+		return
+	}
+	f.host.Clock.Learn(a.target, resp.Now, f.now)
+	if !isCheckup(resp) || f.isServer() && f.bytes < queueBytes {
 		f.host.Clock.Measure(a.target, a.sent, f.now, resp.Took)
 	}
 }
