@@ -47,7 +47,9 @@ func (w *World) demandProgress(hosts []*Host) {
 	for _, h := range hosts {
 		p.unhealthy[h], h.replicated = w.Now(), 0
 		probes := newProbes(h)
-		if w.Options.Quiet {
+		if w.Options.StrandedReaders && !h.server {
+			probes = slices.DeleteFunc(probes, func(x *probe) bool { return x.what != "default read" })
+		} else if w.Options.Quiet {
 			first := w.rng.Fork("probes/"+h.name).IntN(2*len(probes)) - len(probes) // more often than not, writes
 			probes = probes[max(0, first):][:1]
 		}

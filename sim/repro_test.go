@@ -227,6 +227,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
 		"faults.disk_loss":    {`"minority"`, `schedule=[{"kind":"power-loss"},{"kind":"wipe","at_ns":"10ms"}]`},
 		"locks":               {"", "restores=true"},
+		"stranded_readers":    {"", `liveness_ns="1s" agents=1`},
 		"stalled_heartbeats":  {"", `liveness_ns="32s" network.tcp=true quiet=true`},
 		"set":                 {`"max-append-entries=1"`, ""},
 		"remote.stops_tokens": {"", remote + " acls=true restores=true"},

@@ -14,9 +14,16 @@ import (
 // link or server. So this phase repairs only a core: a majority of the servers, and one link of each client agent to
 // one of them. All other faults stay, more are added, and the core must make progress (check_progress.go).
 
+// drainTime is how long clients need to end the work that they have begun.
+const drainTime = 30 * second
+
 // keepLive runs the phase. Afterwards nemesis.stop repairs the rest.
 func (w *World) keepLive() {
 	r := w.rng.Fork("liveness")
+	if w.Options.StrandedReaders { // a write or a blocking query that is still under way would move its agent
+		w.quietUntil = w.Now() + drainTime + w.Options.Liveness
+		w.RunUntil(w.Now() + drainTime)
+	}
 	var stranded *Host
 	if w.Options.StrandedLeader {
 		stranded = w.leader()
@@ -71,7 +78,7 @@ func (w *World) pickCore(r *prng.Rand, stranded *Host) (core []*Host) {
 		order[at], order[len(order)-1] = order[len(order)-1], order[at]
 	}
 	for _, i := range order {
-		if !w.canElect(core) || stranded == nil && r.Chance(1, 4) {
+		if !w.canElect(core) || stranded == nil && !w.Options.StrandedReaders && r.Chance(1, 4) {
 			core = append(core, w.hosts[i])
 		}
 	}
@@ -118,6 +125,9 @@ func (w *World) freezeFaults(r *prng.Rand, core []*Host, stranded *Host) {
 	betweenServers, ofAgents := r.Uint64N(5), r.Uint64N(2)*r.Uint64N(5) // so many of four links are cut
 	if w.Options.Network.LossPercent > 0 {                              // a quorum without a spare server is the first to lose its leader
 		betweenServers = min(4, 2*betweenServers+1)
+	}
+	if w.Options.StrandedReaders {
+		betweenServers, ofAgents = 4, 0
 	}
 	for _, l := range w.nemesis.between(func(a, b int) bool { return a < b }) {
 		if needed[l] {

@@ -48,6 +48,9 @@ type Options struct {
 	Quiet bool `json:"quiet,omitempty"`
 	// StrandedLeader leaves the leader, in that phase, one link to a bare majority and no other link to a server.
 	StrandedLeader bool `json:"stranded_leader,omitempty"`
+	// StrandedReaders cuts the servers outside a bare majority off from all servers in that phase, and from no client
+	// agent. Those agents only read, so no write leads them to another server.
+	StrandedReaders bool `json:"stranded_readers,omitempty"`
 	// StalledHeartbeats stalls the connections of Raft's urgent lane again and again in that phase, and no others.
 	StalledHeartbeats bool `json:"stalled_heartbeats,omitempty"`
 	// Encrypted makes gossip encrypted, with keys that change, and adds a stranger without a key who attacks.

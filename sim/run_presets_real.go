@@ -69,7 +69,11 @@ var conditions = [...]func(*Options, *prng.Rand){
 	3: func(o *Options, r *prng.Rand) { // a round trip takes longer than the lease
 		o.RaftMultiplier, o.Network.Far = 1, r.Duration(95*ms, 120*ms)
 	},
-	4: func(o *Options, _ *prng.Rand) { o.Network.NoUDP = true },
+	4: func(o *Options, _ *prng.Rand) {
+		if o.Network.NoUDP = true; o.Seed%12 == 4 {
+			o.StrandedReaders, o.Quiet, o.Watchers = true, true, 0
+		}
+	},
 	5: func(o *Options, r *prng.Rand) {
 		o.Network.LossPercent, o.Liveness, o.Quiet = 15+r.Uint64N(6), 180*second, true
 		if o.Network.LossPercent >= 19 { // a single connection then stalls for an election timeout every few minutes

@@ -102,7 +102,9 @@ var reads = []Mutant{
 	{Name: "leader-never-steps-down", What: "a leader that no quorum responds to stays leader",
 		Preset: "liveness", File: "raft/leader.go", Old: "if n.cfg.has(CheckQuorum) {", New: "if false {"},
 	{Name: "leaderless-server-holds", What: "a server that is cut off from the leader keeps the calls of client agents",
-		Preset: "liveness", File: "node/forward/route.go", Old: "return c.relayed && f.view", New: "return false && f.view"},
+		Preset: "liveness", File: "node/forward/route.go", Old: "return c.relayed && f.view", New: "return false && f.view",
+		// The agent's watch of its own node would mostly lead it to another server within seconds.
+		Also: &Mutant{File: "node/forward/source.go", Old: "comparisonInterval); len(fresher) == 0", New: "comparisonInterval); true"}},
 }
 
 var membership = []Mutant{
