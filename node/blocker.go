@@ -122,7 +122,7 @@ func (n *Node) withoutServers() Blocker {
 	others := n.nameOthers(func(o identity.Other) bool { return !o.Related })
 	switch {
 	case len(live) > 0: // they have not confirmed it yet
-		return Blocker{}
+		return n.noneResponds(live)
 	case others != "":
 		return Blocker{ClusterGone, "this agent reaches no server of its cluster, and refuses those of another one",
 			"start its own servers. If the others replace them, " + n.giveUpRemedy() + " there",
@@ -223,6 +223,10 @@ func (b *bootstrap) blocker() Blocker {
 	case len(live) > 0 && b.promise != "" && n.serverIsNew():
 		return Blocker{}
 	case len(live) > 0:
+		// A server that nobody reaches still gets the promises that it asks for, and so founds a cluster.
+		if why := n.noneResponds(live); why.Kind != "" {
+			return why
+		}
 		return Blocker{NoLeader, "other servers already have a cluster, and this server waits to be added",
 			"they need a leader that reaches this server's port for Raft", []any{"servers", strings.Join(live, ", ")}}
 	case n.cfg.SetAside:
@@ -287,8 +291,10 @@ func (q *quorum) blocker() Blocker {
 	switch {
 	case answer >= needed:
 		return Blocker{NoLeader, "no cluster leader, although a quorum of voters responds", port, facts}
-	case voters-down >= needed:
-		return Blocker{NoLeader, lost + ", although gossip reaches enough voters", port, facts}
+	case voters-down >= needed: // their responses go to the address that this server advertises
+		return Blocker{NoLeader, lost + ", although gossip reaches enough voters",
+			port + ", and check that the others reach this server at its advertise_addr",
+			append(facts, "advertised", string(s.n.cfg.RPCAddr))}
 	}
 	return Blocker{QuorumLost, lost, "start the voters that do not respond; if they are lost for good, see " +
 		"'operator raft recover -help'", facts}

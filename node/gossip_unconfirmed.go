@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,19 +43,37 @@ func (s *server) leaderConfiguration() *wire.Reply {
 	return reply
 }
 
-// unconfirmedServers is the Blocker of a bootstrap for which servers do not count. It is zero if all have responded.
-func (n *Node) unconfirmedServers(facts []any) Blocker {
-	var servers []swim.Member
-	for _, m := range n.lan.Unconfirmed() {
-		if _, server := n.cfg.serverOf(m); server {
-			servers = append(servers, m)
-		}
-	}
+// unconfirmedServers lists the servers that are alive in gossip, but have long not responded to this agent.
+func (n *Node) unconfirmedServers() []swim.Member {
+	return slices.DeleteFunc(n.lan.Unconfirmed(), func(m swim.Member) bool {
+		_, server := n.cfg.serverOf(m)
+		return !server
+	})
+}
+
+// unconfirmedCause ends the cause of a Blocker that names such servers.
+const unconfirmedCause = "does not respond at the address that it advertises"
+
+// notCounted is the Blocker of a bootstrap for which servers do not count. It is zero if all have responded.
+func (n *Node) notCounted(facts []any) Blocker {
+	servers := n.unconfirmedServers()
 	if len(servers) == 0 {
 		return Blocker{}
 	}
-	return Blocker{NotBootstrapped, "a server does not count for the bootstrap, because it does not respond at the " +
-		"address that it advertises", wire.UnconfirmedRemedy, append(facts, "unconfirmed", nameUnconfirmed(firstUnconfirmed(servers)))}
+	return Blocker{NotBootstrapped, "a server does not count for the bootstrap, because it " + unconfirmedCause,
+		wire.UnconfirmedRemedy, append(facts, "unconfirmed", nameUnconfirmed(firstUnconfirmed(servers)))}
+}
+
+// noneResponds is the Blocker of an agent that needs one of the named servers. It is zero unless all are unconfirmed,
+// because the agent could otherwise use another one, and their addresses would not be the cause.
+func (n *Node) noneResponds(names []string) Blocker {
+	servers := slices.DeleteFunc(n.unconfirmedServers(), func(m swim.Member) bool { return !slices.Contains(names, m.Name) })
+	if len(servers) == 0 || len(servers) < len(names) {
+		return Blocker{}
+	}
+	return Blocker{NoLeader, "each server that could give this agent a cluster is alive in gossip, but " + unconfirmedCause,
+		"set its advertise_addr to an address that this agent reaches, and open its LAN gossip port for UDP and TCP",
+		[]any{"unconfirmed", nameUnconfirmed(firstUnconfirmed(servers))}}
 }
 
 // unconfirmedLog is the duty by which the leader logs the members that it cannot confirm: soon after they have

@@ -256,7 +256,7 @@ func (b *bootstrap) expected() (set []string, why Blocker) {
 			"set the same bootstrap_expect on all servers, and restart them",
 			append(facts, "conflicting", strings.Join(differ, ", "))}
 	case len(set)+len(numberless) < n.cfg.Expect:
-		if why := n.unconfirmedServers(facts); why.Kind != "" {
+		if why := n.notCounted(facts); why.Kind != "" {
 			return nil, why
 		}
 		return nil, Blocker{NotBootstrapped, "no known peers, aborting election", "this server waits until it sees " +

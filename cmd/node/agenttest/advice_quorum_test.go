@@ -140,11 +140,34 @@ var quorumRemedies = []remedy{
 	}},
 
 	{"no-leader", "Check that all servers are running: gossip needs up to a minute to notice one that has stopped. " +
-		"If they are, open the server port (TCP, 8300) between them, and look for 'raft:' in their logs.", []way{
+		"If they are, open the server port (TCP, 8300) between them, and look for 'raft:' in their logs. Each must " +
+		"advertise an address at which the other agents reach it: see advertise_addr.", []way{
+		{"set advertise_addr at the founder", onlyOpen, func(o *operator) {
+			first, odd := o.servers[0], o.servers[2]
+			odd.Config = append(odd.Config, lowestID) // with which it founds the cluster, although nobody reaches it
+			wrong, correct := o.advertiseWrongly(odd)
+			o.start(o.servers[:3]...)
+			o.logs(odd, portOrAddressText)
+			require.Contains(o, odd.Log(), "advertised="+wrong+":8300")
+			o.consult(odd)
+			require.Contains(o, o.what, "advertised: "+wrong+":8300")
+			o.isToldOf(first, odd.Name+" at "+wrong+":8301", serverAddressText)
+			correct()
+			o.form()
+		}},
+		{"set advertise_addr at the only server", onlyOpen, func(o *operator) {
+			odd := o.servers[0]
+			odd.Config = append(odd.Config, "bootstrap_expect = 1")
+			wrong, correct := o.advertiseWrongly(odd)
+			o.start(odd, o.clients[0])
+			o.isToldOf(o.clients[0], odd.Name+" at "+wrong+":8301", serverAddressText)
+			correct()
+			o.form()
+		}},
 		{"open the port", unreplaced, func(o *operator) {
 			o.form()
 			open := o.Net.Add(memnet.Rule{Port: 8300, Loss: 1})
-			o.logs(o.servers[0], "open the server port in both directions")
+			o.logs(o.servers[0], portOrAddressText)
 			o.consult(o.servers[0])
 			require.Contains(o, o.servers[0].Log(), "raft: no cluster leader")
 			open()
@@ -214,19 +237,11 @@ var quorumRemedies = []remedy{
 		}},
 		{"set advertise_addr", onlyOpen, func(o *operator) {
 			first, odd := o.servers[0], o.servers[2]
-			// The server with the lowest ID founds the cluster, even if the others cannot reach it. That is another finding.
-			odd.Config = append(odd.Config, `node_id = "ffffffff-ffff-4fff-8fff-ffffffffffff"`)
-			right, wrong := odd.IP, o.NewIP()
-			odd.Host.SetAddrs(right, wrong)
-			odd.IP, odd.Config = netip.IPv4Unspecified(), append(odd.Config, fmt.Sprintf(`advertise_addr = "%s"`, wrong))
-			o.Net.Add(memnet.Rule{Loss: 1, Match: func(p memnet.Packet) bool { return p.To.Addr() == wrong }})
+			odd.Config = append(odd.Config, highestID)
+			wrong, correct := o.advertiseWrongly(odd)
 			o.start(o.servers[:3]...)
-			o.logs(first, wire.UnconfirmedRemedy)
-			require.Contains(o, first.Log(), odd.Name+" at "+wrong.String()+":8301")
-			o.consult(first)
-			odd.Stop()
-			odd.IP, odd.Config[len(odd.Config)-1] = right, fmt.Sprintf(`advertise_addr = "%s"`, right)
-			odd.Start()
+			o.isToldOf(first, odd.Name+" at "+wrong+":8301", wire.UnconfirmedRemedy)
+			correct()
 			o.form()
 		}},
 	}},
@@ -272,6 +287,35 @@ var quorumRemedies = []remedy{
 			open()
 		}},
 	}},
+}
+
+const (
+	portOrAddressText = "open the server port in both directions, and check that the others reach this server at its " +
+		"advertise_addr"
+	serverAddressText = "set its advertise_addr to an address that this agent reaches, and open its LAN gossip port " +
+		"for UDP and TCP"
+)
+
+// advertiseWrongly lets an agent advertise an address that nobody reaches. correct restarts it with the right one.
+func (o *operator) advertiseWrongly(a *Agent) (address string, correct func()) {
+	right, wrong := a.IP, o.NewIP()
+	a.Host.SetAddrs(right, wrong)
+	a.IP, a.Config = netip.IPv4Unspecified(), append(a.Config, fmt.Sprintf(`advertise_addr = "%s"`, wrong))
+	o.Net.Add(memnet.Rule{Loss: 1, Match: func(p memnet.Packet) bool { return p.To.Addr() == wrong }})
+	return wrong.String(), func() {
+		a.Stop()
+		a.IP, a.Config[len(a.Config)-1] = right, fmt.Sprintf(`advertise_addr = "%s"`, right)
+		a.Start()
+	}
+}
+
+// isToldOf requires that an agent's log and doctor name a member with its address.
+func (o *operator) isToldOf(at *Agent, member, logged string) {
+	o.Helper()
+	o.logs(at, logged)
+	require.Contains(o, at.Log(), member)
+	o.consult(at)
+	require.Contains(o, o.what, member)
 }
 
 // startsAlone starts a client agent without retry_join.

@@ -37,6 +37,8 @@ var systemTierAdvice = []string{
 	"primary-emptied/restore/open",
 	"primary-emptied/accept the loss/open",
 	"not-bootstrapped/set advertise_addr/open",
+	"no-leader/set advertise_addr at the founder/open",
+	"no-leader/set advertise_addr at the only server/open",
 }
 
 // The search tier has all cases that TestAdvice leaves out.

@@ -128,7 +128,9 @@ var rules = []rule{
 		each(blocked(node.NoServer)), nil,
 		"Start the servers. Then run 'PROGRAM join ADDRESS' on the client agent, or set retry_join."},
 	{"no-leader", Problem, "An agent has no leader, although another has one, or gossip reports a quorum as alive.",
-		each(noLeader), nil, justStopped + "open the server port (TCP, 8300) between them, and look for 'raft:' in their logs."},
+		each(noLeader), nil,
+		justStopped + "open the server port (TCP, 8300) between them, and look for 'raft:' in their logs. " +
+			"Each must advertise an address at which the other agents reach it: see advertise_addr."},
 	{"server-port", Problem, "Autopilot reports a server as reachable by gossip, but not by Raft.",
 		first(closedServerPort), nil,
 		justStopped + "open the server port (TCP, 8300) between them in both directions, and read the server's log."},
