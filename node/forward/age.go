@@ -153,7 +153,7 @@ func (k *comparison) decide() {
 // askAge asks a server of a datacenter for the age of its state, and of the reads that wait there for some datacenters.
 func (f *Forwarder) askAge(server transport.Addr, datacenter string, waiting []string, done func(*wire.Response)) {
 	req := &wire.Request{Datacenter: datacenter, Procedure: &wire.WhoAreYou{Waiting: waiting}}
-	limit := ageTimeout + 3*f.host.Clock.RoundTrip(server) // a new connection takes two more round trips
+	limit := ageTimeout + f.leeway() + 3*f.host.Clock.RoundTrip(server) // a new connection takes two more round trips
 	f.send(&Call{Req: req, Done: done, Deadline: f.now + limit, routine: true}, server)
 }
 

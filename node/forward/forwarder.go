@@ -64,6 +64,7 @@ type Forwarder struct {
 
 	parking  parking
 	liveness liveness
+	pace     pace
 	contacts map[transport.Addr]*contact
 	detour   detour
 	waiting  waitingReads

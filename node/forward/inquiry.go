@@ -82,7 +82,7 @@ func (f *Forwarder) onInquired(attempts []uint64, asked time.Duration, writes []
 		switch c := f.sent[id]; {
 		case c == nil:
 		case underWay[c.Write.ID]:
-			c.attempt.watch.inquireAt = f.now + min(2*(f.now-c.attempt.sent), AttemptTimeout<<maxDoublings)
+			c.attempt.watch.inquireAt = f.now + min(2*(f.now-c.attempt.sent), max(f.leeway(), AttemptTimeout<<maxDoublings))
 		case asked >= c.attempt.watch.inquireAt:
 			f.step(c, missed, input{})
 		}

@@ -27,7 +27,7 @@ const (
 	// besideBulk is how long large requests delay a small one at the most. They share its link, but not its connection.
 	besideBulk = 2 * time.Second
 	// maxDoublings bounds the growth of the times between probes, and so the time for which a call stays with a target
-	// that has fallen silent.
+	// that has fallen silent. Only overload makes them longer (pace.go).
 	maxDoublings = 2
 	// contactKeptFor is longer than any call waits for a silent server.
 	contactKeptFor = time.Hour
@@ -55,6 +55,7 @@ type watch struct {
 type contact struct {
 	heard   time.Duration // when it last responded to anything
 	doubted time.Duration // when it was first probed after that; 0: it was not
+	fastest time.Duration // the least time that a probe has taken, which is that of the link; see pace.go
 	inquiry inquiryState
 }
 
@@ -144,14 +145,14 @@ func (f *Forwarder) probeAt(c *Call) time.Duration {
 	if isSmallWrite(c) {
 		return heard + max(a.watch.quiet, f.patience(c))
 	}
-	return heard + max(a.watch.quiet, (heard-max(a.sent, c.BlockUntil))/2)
+	return heard + max(a.watch.quiet, (heard-max(a.sent, c.BlockUntil))/2, f.leeway())
 }
 
 // patience is for how long the target of a small write may be quiet before a probe, and again after it.
 func (f *Forwarder) patience(c *Call) time.Duration {
 	const least = AttemptTimeout / 2
 	alive := max(0, f.contactOf(c.attempt.target).heard-c.attempt.sent)
-	return least << min(max(c.attempt.watch.probes, bits.Len64(uint64(alive/least))), maxDoublings)
+	return max(f.leeway(), least<<min(max(c.attempt.watch.probes, bits.Len64(uint64(alive/least))), maxDoublings))
 }
 
 // stay leaves a call with its target until some time, or until an inquiry is due.
@@ -215,7 +216,7 @@ func (f *Forwarder) onBelated(c *Call, in input) {
 // probeTarget checks whether the target of an overdue attempt is alive. The longer the attempt lasts, the less often.
 func (f *Forwarder) probeTarget(c *Call) {
 	a, w := &c.attempt, &c.attempt.watch
-	limit := max(MaxTransit, (f.now-a.sent)/4)
+	limit := max(MaxTransit, (f.now-a.sent)/4, f.leeway())
 	if w.quiet = 2 * limit; isSmallWrite(c) {
 		limit, w.quiet = f.patience(c), 0
 	}
@@ -283,7 +284,7 @@ func (f *Forwarder) seekServer(tries int) {
 	if f.seeking = tries > 0 && target != ""; !f.seeking {
 		return
 	}
-	f.Ask(target, probeOf(""), 2*MaxTransit+f.host.Clock.RoundTrip(target), func(resp *wire.Response) {
+	f.Ask(target, probeOf(""), 2*MaxTransit+f.leeway()+f.host.Clock.RoundTrip(target), func(resp *wire.Response) {
 		if f.seeking = false; !responded(resp) {
 			f.noteSilent(target)
 			f.seekServer(tries - 1)

@@ -44,6 +44,7 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	}
 	f.await(c)
 	f.expectResponse(c)
+	f.timeProbe(c)
 	f.doubtLevel(c)
 	req.Read = f.forwardedRead(c)
 	if wait := waitOf(&req); wait != nil {
@@ -86,7 +87,7 @@ func (f *Forwarder) Ask(server transport.Addr, req *wire.Request, limit time.Dur
 
 // Probe tests the link to a server of a datacenter. The lists of servers learn the result, as from any other call.
 func (f *Forwarder) Probe(server transport.Addr, datacenter string, done func(*wire.Response)) {
-	f.Ask(server, probeOf(datacenter), maxConnect, done)
+	f.Ask(server, probeOf(datacenter), maxConnect+f.leeway(), done)
 }
 
 func probeOf(datacenter string) *wire.Request {

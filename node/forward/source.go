@@ -99,7 +99,7 @@ func (f *Forwarder) onSourceProbed(s *source, resp *wire.Response) {
 }
 
 func (f *Forwarder) restSource(s *source, pause time.Duration) {
-	s.busy, s.probeAt = false, f.now+pause
+	s.busy, s.probeAt = false, f.now+max(pause, f.leeway())
 	f.endHold(&s.suspicion)
 	f.sweepBy(f.now)
 }

@@ -149,6 +149,7 @@ func (f *Forwarder) Wake() {
 // can respond to it.
 func (f *Forwarder) OnResponse(from transport.Addr, resp *wire.Response) {
 	f.hear(from)
+	f.adjustPace(from, resp.ID)
 	f.onCanceled(from, resp.ID)
 	if a, ok := f.earlier[resp.ID]; ok && a.target == from {
 		a.lost = true
