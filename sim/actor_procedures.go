@@ -20,6 +20,10 @@ func callingProcedures(seed uint64) Options {
 	for _, kind := range []string{"reset", "pause", "one-way", "crash-leader", "transfer"} {
 		o.Faults.Every[kind] = r.Duration(2*second, 6*second)
 	}
+	if seed%2 == 0 {
+		o.Clients, o.Duration = 4, 20*second
+		o.Faults.Every[unansweredOutage.name] = r.Duration(unansweredOutage.lo, unansweredOutage.hi)
+	}
 	return o
 }
 

@@ -56,7 +56,7 @@ func allFaultKinds() []faultKind {
 		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds,
 		turnoverFaultKinds, wallFaultKinds, startFaultKinds,
 		refusalFaultKinds, ailmentKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds, outageKinds,
-		[]faultKind{oldResponses})
+		[]faultKind{oldResponses, unansweredOutage})
 }
 
 func kindOf(name string) *faultKind {

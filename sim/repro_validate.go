@@ -198,7 +198,7 @@ func (o Options) requirements() []requirement {
 		{"starts", "clusters, upkeep, procedures, floods and upgrade off",
 			!o.Clusters && !o.Upkeep && !o.Procedures && len(o.Floods) == 0 && o.Upgrade.From == ""},
 		{namesOf(startFaultKinds), "starts", o.Starts},
-		{"successor suspend unfit-start", "agents", o.Agents > 0},
+		{"successor suspend unfit-start unanswered-outage", "agents", o.Agents > 0},
 		{"straggler", "floods", len(o.Floods) > 0},
 		{"straggler", "2 servers", o.Servers > 1},
 		{"tokens remote.stops_tokens", "acls", o.ACLs},

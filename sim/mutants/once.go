@@ -13,7 +13,7 @@ var exactlyOnce = []Mutant{
 	{Name: "receipts-lost-in-restart", What: "a server that starts again has no receipts",
 		File: "node/machine/receipts.go", Old: "loadReceipts(&recent, st, tableRecent, nil), ", New: ""},
 	{Name: "earlier-attempt-forgotten", What: "a client hears that its write failed, although an earlier attempt was applied",
-		File: "node/forward/retry.go", Preset: "torture", Old: "On(keepUnknown(c, resp))", New: "On(resp)"},
+		File: "node/forward/retry.go", Preset: "procedures", Old: "On(keepUnknown(c, resp))", New: "On(resp)"},
 	{Name: "procedure-taken-for-a-read", What: "a change of the CA is sent again, and has no deadline",
 		File: "wire/effect.go", Preset: "procedures",
 		Old: "case *SignLeaf, *SignAuthority:", New: "case *SignLeaf, *SignAuthority, *ConfigureAuthority:"},
