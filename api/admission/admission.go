@@ -107,6 +107,9 @@ func (l *Limits) queue(ctx context.Context, b *blocking.Budget, c *budget.Claim,
 	return b.AcquireWhile(ctx, c, n, check)
 }
 
+// patienceFor is the Patience of a claim that gives up after a timeout.
+func patienceFor(timeout time.Duration) time.Duration { return timeout - timeout/6 }
+
 // until is the result of a blocking.Check that fails at a deadline.
 func (l *Limits) until(deadline time.Duration, err error) (time.Duration, error) {
 	if left := deadline - l.now(); left > 0 {

@@ -78,6 +78,7 @@ func newClient(pause time.Duration) *fakeClient {
 }
 
 func (c *fakeClient) Pace() Pace              { return Pace{}.Add(time.Duration(c.lag.Load()), 0) }
+func (c *fakeClient) Throttles() bool         { return false }
 func (c *fakeClient) Disconnect()             { c.hangUp() }
 func (c *fakeClient) Queued() func()          { return func() {} }
 func (c *fakeClient) Gone(time.Duration) bool { return c.open.Err() != nil }

@@ -38,6 +38,7 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 	s, b := newSlot(w.budget.Budget, &from, uploadLease), &body{limits: l, client: from.Client}
 	// All uploads come in at this agent, so the first shares go by size. A crowd of large ones then delays no small one.
 	b.Caller, b.Class, b.Holder = from.Name(), strconv.Itoa(bits.Len(uint(size))), b
+	b.Patience = patienceFor(time.Duration(l.requestTimeout.Load()))
 	r.slot.release()
 	r.slot, r.body = s, b
 	err := w.acquire(ctx, s.of, &s.Claim, WriteCost+size)
@@ -150,6 +151,13 @@ func (b *body) Speed() (part float64, moves bool) {
 		return paceOf(b.client).speed()
 	}
 	return 0, false
+}
+
+// Throttles is false during the upload, because a receiver cannot see why a sender is slow.
+func (b *body) Throttles() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.deadline.IsZero() && b.client != nil && b.client.Throttles()
 }
 
 func (b *body) Evict() bool {

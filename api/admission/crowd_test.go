@@ -32,8 +32,9 @@ const packet = 16 << 10
 // linked is a client behind a link.
 type linked struct {
 	*fakeClient
-	link *link
-	pace atomic.Pointer[Pace]
+	link      *link
+	throttles bool // the link is its own
+	pace      atomic.Pointer[Pace]
 }
 
 func (l *link) client() *linked {
@@ -42,12 +43,21 @@ func (l *link) client() *linked {
 	return c
 }
 
+// readerAt reads a number of bytes a second, although more could reach it.
+func readerAt(rate int) *linked {
+	c := (&link{rate, make(chan struct{}, 1)}).client()
+	c.throttles = true
+	return c
+}
+
+func (c *linked) Throttles() bool { return c.throttles }
+
 func (c *linked) Pace() Pace { return *c.pace.Load() }
 
 func (c *linked) Read(p []byte) (int, error) {
 	n := min(len(p), packet)
 	c.link.busy <- struct{}{}
-	time.Sleep(time.Duration(n) * time.Second / time.Duration(c.link.rate))
+	sleep.For(c.open, time.Duration(n)*time.Second/time.Duration(c.link.rate))
 	<-c.link.busy
 	return n, c.open.Err()
 }
@@ -255,6 +265,95 @@ func TestReadersThatShareALinkQueueBehindEachOther(t *testing.T) {
 		})
 		a.Wait()
 		assert.GreaterOrEqual(t, int(done.Load()), 120*l.rate/sizeOfPages-fit)
+	})
+}
+
+const fastReader = 100 << 20
+
+func TestAFastReaderPassesSlowOnesOfItsOwnCaller(t *testing.T) {
+	t.Parallel()
+	const fit = ResponseMemory / sizeOfPages
+	for _, readers := range []int{fit, fit + 20, 140} {
+		for _, rate := range []int{6000, 20_000, 50_000} {
+			withAgent(t, func(t *testing.T, a *agent) {
+				for range readers {
+					c := readerAt(rate)
+					defer c.hangUp()
+					a.crowd(1, func() { a.download(t.Context(), c) })
+				}
+				time.Sleep(20 * time.Second) // those that queued have had their turns
+				for range 5 {
+					took := timed(func() { assert.True(t, a.download(t.Context(), readerAt(fastReader))) })
+					assert.Less(t, took, time.Second, "%d readers at %d", readers, rate)
+					assert.LessOrEqual(t, a.Responses.Used(), ResponseMemory)
+				}
+			})
+		}
+	}
+}
+
+func TestSlowReadersThatRetryGetWorkDoneAndLetAFastOnePass(t *testing.T) {
+	t.Parallel()
+	const fit, rounds = ResponseMemory / sizeOfPages, 2
+	for _, rate := range []int{50_000, 80_000} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			each := sizeOfPages * time.Second / time.Duration(rate)
+			done, _ := a.job(100, rounds*each+each/2, func(int) bool { return a.download(t.Context(), readerAt(rate)) })
+			for range 3 {
+				time.Sleep(10 * time.Second)
+				took := timed(func() { assert.True(t, a.download(t.Context(), readerAt(fastReader)), rate) })
+				assert.Less(t, took, 2*ResponseTimeout, rate)
+			}
+			a.Wait()
+			assert.GreaterOrEqual(t, int(done.Load()), rounds*fit*2/5, rate)
+		})
+	}
+}
+
+func TestReadersThatKeepUpDoNotShieldThoseThatThrottle(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		a.Responses.SetLimit(16 * sizeOfPages)
+		for i := range 16 {
+			c := readerAt(50_000)
+			if i < 12 {
+				c = readerAt(minRate + 1)
+			}
+			defer c.hangUp()
+			a.crowd(1, func() { a.download(t.Context(), c) })
+		}
+		time.Sleep(8 * time.Second)
+		assert.Less(t, timed(func() { assert.True(t, a.download(t.Context(), readerAt(fastReader))) }), time.Second)
+	})
+}
+
+// One address may hide several hosts, of which only some are behind the slow link.
+func TestAReaderBesideAFullLinkIsNotRefused(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		const fit = ResponseMemory / sizeOfPages
+		l := newLink(10)
+		_, failed := a.job(fit, time.Second, func(int) bool { return a.download(t.Context(), l.client()) })
+		time.Sleep(5 * time.Second)
+		assert.True(t, a.download(t.Context(), readerAt(fastReader)))
+		a.Wait()
+		assert.EqualValues(t, 1, failed.Load())
+	})
+}
+
+func TestASlowUploadBehindSlowerOnesIsNotRefused(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		upload := func(rate int) bool {
+			client := &trickle{newClient(0), 0, rate}
+			return a.store(Caller{Client: client}, client, value-1)
+		}
+		const fit, more = bodyMemory/value + 1, 5
+		_, failed := a.job(fit+more, time.Second, func(int) bool { return upload(6000) })
+		time.Sleep(5 * time.Second)
+		assert.True(t, upload(50_000))
+		a.Wait()
+		assert.LessOrEqual(t, int(failed.Load()), more+1)
 	})
 }
 

@@ -19,10 +19,12 @@ type Caller struct {
 // Name is the caller in a fair queue.
 func (c *Caller) Name() fair.Caller { return fair.Caller{c.Agent, c.Address, c.Token, c.Datacenter} }
 
-// Client is the connection of a request. Any goroutine may call Pace and Disconnect.
+// Client is the connection of a request. Any goroutine may call Pace, Throttles and Disconnect.
 type Client interface {
 	// Pace is how well the client keeps up in reading its response.
 	Pace() Pace
+	// Throttles tells whether the client reads more slowly than its link delivers. It is true if that is unknown.
+	Throttles() bool
 	// Disconnect closes the connection because others need its memory, and logs that.
 	Disconnect()
 	// Queued notes that a write waits at the agent until end is called, so that its client is not late.

@@ -163,6 +163,18 @@ func (v *sharedValue) Speed() (sum float64, anyMoves bool) {
 	return sum, anyMoves
 }
 
+// Throttles holds if it does for all readers, because an eviction ends them all.
+func (v *sharedValue) Throttles() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for ref := range v.readers {
+		if ref.client == nil || !ref.client.Throttles() {
+			return false
+		}
+	}
+	return true
+}
+
 // Evict declines if a reader has just joined or caught up, because the value then stays in memory.
 func (v *sharedValue) Evict() bool {
 	v.mu.Lock()

@@ -88,6 +88,7 @@ func (l *Limits) reserve(ctx context.Context, r *Request, c *budget.Claim, size 
 	if r.clock.arrived.IsZero() {
 		r.Arrive()
 	}
+	c.Patience = patienceFor(ResponseTimeout)
 	arrived := r.clock.arrived.Sub(l.origin)
 	progress := func() time.Duration { return l.responses.outcomes.load().HoldFrom(arrived) }
 	latest := arrived + max(ResponseTimeout, time.Duration(l.requestTimeout.Load()))

@@ -27,6 +27,9 @@ func (c *conn) caller() admission.Caller {
 // Pace implements admission.Client.
 func (c *conn) Pace() admission.Pace { return c.paceAfter(0) }
 
+// Throttles implements admission.Client.
+func (c *conn) Throttles() bool { return !waitsForLink(c.Conn) }
+
 // paceAfter is the pace if the write that is under way ends now, with n bytes.
 func (c *conn) paceAfter(n int) (p admission.Pace) {
 	if before := c.pace.Load(); before != nil {

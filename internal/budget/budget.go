@@ -39,6 +39,8 @@ type Claim struct {
 	Ticket time.Duration
 	// Lease is how long after a grant the units may go to another claim; 0: never.
 	Lease time.Duration
+	// Patience is the wait after which the claim will soon give up, so that a moving holder may make way; 0: never.
+	Patience time.Duration
 	// Holder can end the user; nil: it is never evicted.
 	Holder Holder
 
@@ -78,6 +80,8 @@ type Budget struct {
 
 	nextExpiry   time.Duration // no lease ends before it
 	nextEviction time.Duration
+	lastCrowded  time.Duration            // when the queue was last seen not to be short
+	nextSample   time.Duration            // from then on a throttled holder is evicted even if it belongs to the protected half
 	moved        map[prefix]time.Duration // when the lagging holders of a host were last fast enough together
 }
 

@@ -118,6 +118,7 @@ func TestTheSlowestOfTheLargestCallerIsEvicted(t *testing.T) {
 type mover struct{ user }
 
 func (*mover) Speed() (float64, bool) { return 0.4, true }
+func (*mover) Throttles() bool        { return false }
 
 func TestAMovingHolderMakesWayOnlyForACallerThatHoldsMuchLess(t *testing.T) {
 	t.Parallel()

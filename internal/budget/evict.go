@@ -12,6 +12,13 @@ import (
 // slow holders at once, the next caller would have to wait until those had proved slow too.
 const evictionInterval = 20 * time.Millisecond
 
+const (
+	// sampleInterval is for how long holders that are not slow can shield those that throttle.
+	sampleInterval = 10 * time.Second
+	// A queue is short if there are holdersPerWaiter for each in it, or it has only one.
+	holdersPerWaiter = 8
+)
+
 // Holder is a user that can be ended. Its methods must neither wait nor call the budget.
 type Holder interface {
 	// Stalled is positive if the user is so slow that it may be ended. The slowest has the highest value.
@@ -27,13 +34,15 @@ type Mover interface {
 	// Speed is its rate since it has fallen behind, as a part of the rate that is demanded; 0 if it is not behind. moves
 	// is false if it stands still.
 	Speed() (part float64, moves bool)
+	// Throttles tells whether it is slow by its own doing, and not because of its link. That may cost a system call.
+	Throttles() bool
 }
 
 // Seize adds n units to a claim that cannot wait, ahead of the queue. It evicts holders if need be, and counts their
 // units as free. It reports false if that is not enough.
 func (b *Budget) Seize(now time.Duration, c *Claim, n int) bool {
 	if !b.fits(b.used-b.leaving, n) {
-		if all := b.survey(now); !b.evictStalled(all, n) && !b.evictMoving(all, c, n) {
+		if all := b.survey(now); !b.evictStalled(all, n) && !b.evictMoving(all, c, n) && !b.evictThrottled(now, all, n) {
 			return false
 		}
 	}
@@ -67,6 +76,7 @@ func (b *Budget) relieve(now time.Duration) {
 			return
 		}
 	}
+	all.urgent = b.urgent(now)
 	// The waiter whose turn it is may belong to the crowd, and must not get what was taken for another.
 	moving := victim(all.staying, 0, all.rankMoving)
 	for c := b.oldest; moving != nil && c != nil; c = c.newer {
@@ -77,6 +87,19 @@ func (b *Budget) relieve(now time.Duration) {
 			return
 		}
 	}
+	b.evictThrottled(now, all, next.wanted)
+}
+
+// urgent returns the oldest waiter if it has spent its patience in a short queue, or else nil. One eviction then replaces
+// one refusal. For a long queue that would end much of the work that is under way.
+func (b *Budget) urgent(now time.Duration) *Claim {
+	if b.Waiting() > max(1, len(b.holders)/holdersPerWaiter) {
+		b.lastCrowded = now
+	}
+	if c := b.oldest; c.Patience > 0 && now-max(c.since, b.lastCrowded) >= c.Patience {
+		return c
+	}
+	return nil
 }
 
 // evictStalled reports whether n units will be free once the evicted holders have left.
@@ -91,6 +114,22 @@ func (b *Budget) evictMoving(all *survey, to *Claim, n int) bool {
 			return c
 		}
 		return nil
+	})
+}
+
+// evictThrottled does the same with holders that throttle, for any claim, because only a grant shows whether that is
+// faster. The holders that have yet to prove slow get at most half of the limit, so the other half finishes its work.
+func (b *Budget) evictThrottled(now time.Duration, all *survey, n int) bool {
+	if unproven := all.heldByUnproven(); unproven > 0 && unproven+n > b.cfg.Limit/2 && now < b.nextSample {
+		return false
+	}
+	rank := all.rankThrottled()
+	return b.evictUntil(all, n, func() *Claim {
+		c := victim(all.staying, 0, rank)
+		if c != nil {
+			b.nextSample = now + sampleInterval
+		}
+		return c
 	})
 }
 

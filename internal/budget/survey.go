@@ -24,6 +24,7 @@ type survey struct {
 	held    map[prefix]int // nil until it is needed
 	slow    map[*Claim]slowness
 	moved   map[prefix]time.Duration // see Budget.moved
+	urgent  *Claim                   // the waiter to which any moving holder yields; nil: there is none
 }
 
 type slowness struct {
@@ -119,9 +120,38 @@ func (s *survey) rankMoving(c *Claim) time.Duration {
 	return math.MaxInt64 - s.slow[c].stalled
 }
 
+// rankThrottled returns rankMoving for the holders that throttle. It asks each of them once.
+func (s *survey) rankThrottled() func(*Claim) time.Duration {
+	throttles := map[*Claim]bool{}
+	for _, c := range s.staying {
+		if m, ok := c.Holder.(Mover); ok && s.moves(c) && m.Throttles() {
+			throttles[c] = true
+		}
+	}
+	return func(c *Claim) time.Duration {
+		if !throttles[c] {
+			return 0
+		}
+		return s.rankMoving(c)
+	}
+}
+
+// heldByUnproven returns the units of the holders that are not slow, or not yet.
+func (s *survey) heldByUnproven() (units int) {
+	for _, c := range s.staying {
+		if _, slow := s.slow[c]; !slow {
+			units += c.held
+		}
+	}
+	return units
+}
+
 // yields tells whether a moving holder makes way for n units of another claim. Its caller must hold twice as much as the
-// other then would, so that two crowds do not evict each other in turn. It never yields to its own caller.
+// other then would, so that two crowds do not evict each other in turn. Its own caller must be urgent.
 func (s *survey) yields(holder, to *Claim, n int) bool {
+	if to == s.urgent {
+		return true
+	}
 	for level := range holder.Caller {
 		if holder.Caller[level] != to.Caller[level] {
 			return s.heldBy(holder, level+1) >= 2*(s.heldBy(to, level+1)+n)
