@@ -22,6 +22,8 @@ func largeFleet(seed uint64) Options {
 	switch {
 	case seed == 1:
 		o.Agents, o.Fleet.Size, o.Fleet.LoadPercent = 20, 30_000, 70
+	case seed%8 == 1: // so many agents need the leeway for probes
+		o.Fleet.Size, o.Fleet.LoadPercent = 70_000, 70
 	case seed%8 == 3: // the longest outage of all servers also strikes a pool near its largest size
 		o.Fleet.Size, o.Fleet.LoadPercent = 60_000, 60
 	}
