@@ -60,14 +60,14 @@ type load struct {
 func (l *load) run(ctx context.Context, length time.Duration) (latencies []time.Duration, took time.Duration) {
 	began := time.Now()
 	end := began.Add(length)
-	start := func() (time.Time, bool) {
+	start := func(first bool) (time.Time, bool) { // a busy machine may not run a client at all before the end
 		now := time.Now()
-		return now, now.Before(end) && ctx.Err() == nil
+		return now, (first || now.Before(end)) && ctx.Err() == nil
 	}
 	if l.rate > 0 {
 		plan := make(chan time.Time, len(l.clients))
 		go l.pace(ctx, plan, began, end)
-		start = func() (time.Time, bool) {
+		start = func(bool) (time.Time, bool) {
 			planned, more := <-plan
 			return planned, more
 		}
@@ -76,7 +76,7 @@ func (l *load) run(ctx context.Context, length time.Duration) (latencies []time.
 	each, lasts := make([][]time.Duration, len(l.clients)), make([]time.Duration, len(l.clients))
 	for c, do := range l.clients {
 		all.Go(func() {
-			for from, more := start(); more; from, more = start() {
+			for from, more := start(true); more; from, more = start(false) {
 				if err := do(int(l.next.Add(1))); err != nil {
 					l.fail(err)
 					continue

@@ -225,6 +225,13 @@ func TestWrongResponsesAreNoSpeed(t *testing.T) {
 }
 
 // A closed loop would show a stall in one operation only.
+func TestEachClientOfAClosedLoopRunsOnceHoweverLateItStarts(t *testing.T) {
+	t.Parallel()
+	succeed := func(int) error { return nil }
+	latencies, _ := (&load{clients: []operation{succeed, succeed}}).run(t.Context(), 0)
+	require.Len(t, latencies, 2)
+}
+
 func TestOpenLoopCountsFromThePlannedStart(t *testing.T) {
 	t.Parallel()
 	const stall = 100 * time.Millisecond
