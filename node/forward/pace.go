@@ -64,6 +64,14 @@ func (f *Forwarder) adjustPace(from transport.Addr, id uint64) {
 	clear(p.probes)
 }
 
+// notePromptWrite takes a step back, because a write that has succeeded in time has passed all queues. An agent sends no
+// probes while all is well, so stalls would otherwise add up, however well the servers work in between.
+func (f *Forwarder) notePromptWrite(c *Call, resp *wire.Response) {
+	if resp.Code == wire.OK && (c.Req.Once() || isRenewal(c.Req)) && f.now-c.attempt.sent <= AttemptTimeout/2 {
+		f.pace.late = max(0, f.pace.late-1)
+	}
+}
+
 func (f *Forwarder) lateRounds() int {
 	if f.now > f.pace.lateAt+paceKeptFor {
 		return 0

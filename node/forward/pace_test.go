@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -70,6 +72,14 @@ func TestFailoverIsPromptWithoutAnOverload(t *testing.T) {
 			w := probedWorld(t)
 			w.respondLate("A", "B", "A", "B", "A")
 			w.run("pass 31s")
+			return w
+		},
+		"writes are prompt again after several stalls": func(t *testing.T) *world {
+			w := probedWorld(t)
+			for _, mend := range slices.Repeat([]string{"mend agent A; mend agent B", "mend agent B; mend agent A"}, 3) {
+				w.count("", "stall agent A; stall agent B; put agent; pass 2.5s; "+mend+"; commit leader; pass 0.1s; commit leader")
+				w.count("", strings.Repeat("put agent; commit leader; ", 5)+"pass 1s")
+			}
 			return w
 		},
 		"probes are prompt again": func(t *testing.T) *world {

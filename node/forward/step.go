@@ -157,6 +157,7 @@ func (f *Forwarder) OnResponse(from transport.Addr, resp *wire.Response) {
 		f.step(a.call, belated, input{resp: resp, attempt: &a.attempt})
 	}
 	if c := f.sent[resp.ID]; c != nil && c.attempt.target == from {
+		f.notePromptWrite(c, resp)
 		f.step(c, response, input{resp: resp})
 	}
 }
