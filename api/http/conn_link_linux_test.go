@@ -30,8 +30,8 @@ func TestAClientThatDoesNotReadIsToldFromALinkThatDoesNotDeliver(t *testing.T) {
 	idle := sending(t, 32<<20, func(int) {})
 	// Packets on the loopback interface are so large that a few would fill the window.
 	lossy := sending(t, 1000, func(fd int) {
-		dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-		require.NoError(t, unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll))
+		// The client drops each packet, because none has this TTL. A socket filter would need a privilege.
+		require.NoError(t, unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MINTTL, 255))
 	})
 	require.Eventually(t, func() bool { return !lossy.Throttles() }, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, idle.Throttles, time.Minute, 100*time.Millisecond)
