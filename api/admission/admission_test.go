@@ -97,7 +97,7 @@ func (a *agent) put(address string, c *fakeClient, req wire.Request, servers Ser
 	r.Arrive()
 	ctx, from := context.Background(), Caller{Address: address, Client: c}
 	if refusal := a.ReadBody(ctx, &r, from, ToServers, value, c, func(body io.Reader) int {
-		_, _ = io.ReadFull(body, req.Command)
+		_, _ = io.ReadFull(body, make([]byte, len(req.Command)))
 		return len(req.Command)
 	}); refusal != nil {
 		return refusal

@@ -44,9 +44,9 @@ func TestAnEvictedUploadBeginsNoOtherWait(t *testing.T) {
 					var r Request
 					defer r.Release()
 					resp := a.ReadBody(ctx, &r, Caller{Client: newClient(0)}, ToAgent, value, lateSource{}, func(body io.Reader) int {
-						_, err := body.Read(zeros[:buffer])
+						_, err := body.Read(make([]byte, buffer))
 						assert.NoError(t, err)
-						_, err = body.Read(zeros[:buffer])
+						_, err = body.Read(make([]byte, buffer))
 						assert.Error(t, err)
 						return value
 					})

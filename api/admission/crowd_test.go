@@ -68,7 +68,7 @@ func (a *agent) store(from Caller, source io.Reader, size int) bool {
 	defer r.Release()
 	var err error
 	return a.ReadBody(context.Background(), &r, from, ToAgent, size, source, func(body io.Reader) int {
-		_, err = io.ReadFull(body, zeros[LargeBody:size])
+		_, err = io.ReadFull(body, make([]byte, size-LargeBody))
 		return size
 	}) == nil && err == nil
 }
@@ -80,7 +80,7 @@ func (a *agent) storeChunks(from Caller, source io.Reader, size int) bool {
 	var err error
 	return a.ReadBody(context.Background(), &r, from, ToAgent, value, source, func(body io.Reader) int {
 		for have := LargeBody; have < size && err == nil; have *= 2 {
-			_, err = io.ReadFull(body, zeros[have:2*have])
+			_, err = io.ReadFull(body, make([]byte, have))
 		}
 		return size
 	}) == nil && err == nil

@@ -70,8 +70,9 @@ func (a *agent) upload(address string, c *fakeClient, limit, pieces int) bool {
 	defer r.Release()
 	var err error
 	refusal := a.ReadBody(context.Background(), &r, Caller{Address: address, Client: c}, ToAgent, limit, c, func(body io.Reader) int {
+		piece := make([]byte, LargeBody)
 		for i := 0; i < pieces && err == nil; i++ {
-			_, err = body.Read(zeros[:LargeBody])
+			_, err = body.Read(piece)
 		}
 		return (1 + pieces) * LargeBody
 	})
