@@ -31,12 +31,15 @@ func (p Pace) Add(took time.Duration, n int) Pace {
 	return p
 }
 
+// Moves is false if the client stands still.
+func (p Pace) Moves() bool { return p.standstill <= maxStandstill }
+
 // speed is the result of a budget.Mover.
 func (p Pace) speed() (part float64, moves bool) {
 	if p.lagging > 0 {
 		part = 1 - float64(p.Lag)/float64(p.lagging)
 	}
-	return part, p.standstill <= maxStandstill
+	return part, p.Moves()
 }
 
 // paceOf accepts a nil client.

@@ -89,6 +89,9 @@ type conn struct {
 	// allowed is how long it may be that.
 	allowed atomic.Int64
 	idle    atomic.Bool
+	// begun is when the header of its request came; 0: it has no request. sparedRequest is that time of the last request
+	// that spareOldest has chosen.
+	begun, sparedRequest atomic.Int64
 	// reading tells that the server reads a body. It may have to write that it waits, and the client has yet to send the
 	// body.
 	reading atomic.Bool
@@ -152,6 +155,7 @@ func (cs *conns) watch(stop <-chan struct{}) {
 			return
 		case <-look.C:
 			cs.endSilent()
+			cs.spareOldest()
 		}
 	}
 }
@@ -299,6 +303,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 // changed takes note of a connection that waits for its next request.
 func changed(c net.Conn, state http.ConnState) {
 	if c := under(c); c != nil && state == http.StateIdle {
+		c.begun.Store(0)
 		c.startDeadline(c.of.idle)
 		c.idle.Store(true)
 	}
@@ -349,6 +354,7 @@ func (c *conn) begin(w http.ResponseWriter, r *http.Request) bool {
 		c.startDeadline(linger)
 		return false
 	}
+	c.begun.Store(int64(clock()))
 	if r.Body == http.NoBody {
 		return true
 	}

@@ -127,12 +127,15 @@ func refuseOfAddress(w http.ResponseWriter) {
 	_, _ = io.WriteString(w, tooManyOfClient)
 }
 
-// slotHolder lets a connection be evicted if it is abandoned, idle or late.
+// slotHolder lets a connection be evicted if it is abandoned, idle, or late and not spared.
 type slotHolder struct{ c *conn }
 
 func (h slotHolder) Stalled() time.Duration {
-	if h.c.abandoned() {
+	switch {
+	case h.c.abandoned():
 		return math.MaxInt64
+	case h.c.spared():
+		return 0
 	}
 	return h.c.lateFor() - grace
 }

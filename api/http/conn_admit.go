@@ -123,10 +123,11 @@ func anyAbandoned(all iter.Seq[*conn]) *conn {
 }
 
 // mostSilent is the connection whose client has been late for longest, and for longer than a time; nil: there is none.
+// It passes over those that are spared.
 func mostSilent(all iter.Seq[*conn], atLeast time.Duration) (silent *conn) {
 	first := int64(clock() - atLeast)
 	for c := range all {
-		if since := c.lateSince.Load(); since != 0 && since < first {
+		if since := c.lateSince.Load(); since != 0 && since < first && !c.spared() {
 			silent, first = c, since
 		}
 	}
