@@ -140,7 +140,16 @@ func handle[P wire.Procedure](at receiver, need func(wire.Procedure) demand, f f
 
 // mayBegin ends a write that has become too late while it waited for its permission, and otherwise reports true.
 func (s *server) mayBegin(c *call) bool {
-	return !c.Req.Once() || !s.endsExpired(c) && !s.n.calls.RefuseLate(c)
+	switch {
+	case !c.Req.Once():
+		return true
+	case s.endsExpired(c):
+		return false
+	case s.n.calls.IsLate(c):
+		s.n.calls.RefuseLate(c)
+		return false
+	}
+	return true
 }
 
 // endsExpired ends a procedure for which nobody waits any more, and reports whether it did.

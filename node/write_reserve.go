@@ -27,16 +27,15 @@ type reservation struct {
 
 func reservationOf(c *call) reservation { return reservation{c.Write.ID, len(c.Req.Command)} }
 
-// notLate lets the forwarder refuse a write that is late, and keeps the write's turn. Only relayed writes can be late,
-// and the forwarder never retries those, so the write cannot return here before settle has moved it.
+// notLate refuses a write that is late, and keeps the write's turn.
 func (p *proposals) notLate(w *write) decision {
 	n := p.s.n
-	if !n.calls.RefuseLate(w.call) {
+	if !n.calls.IsLate(w.call) {
 		return pass()
 	}
 	w.late = true
 	p.reserved.add(n.now, w.call)
-	return decision{to: outside}
+	return refuseAsLate()
 }
 
 // has reports whether the turn of a late call is still kept.

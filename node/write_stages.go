@@ -78,7 +78,7 @@ const (
 )
 
 // check decides whether a write goes on. It may complete the write's command, but it neither responds nor moves the
-// write. The one exception is notLate, because only the forwarder can tell and refuse a late write.
+// write.
 type check func(*proposals, *write) decision
 
 // onArrival are the checks before a write takes room.
@@ -162,6 +162,9 @@ func retry() decision { return decision{to: outside, handBack: (*forward.Forward
 
 // reroute is retry without the pause.
 func reroute() decision { return decision{to: outside, handBack: (*forward.Forwarder).Route} }
+
+// refuseAsLate leaves the response to the forwarder, which may keep the write's command for its next attempt.
+func refuseAsLate() decision { return decision{to: outside, handBack: (*forward.Forwarder).RefuseLate} }
 
 // settle carries out a decision that is no pass. It moves the write first, because a response can cause further writes
 // at once, and the forwarder may return the same one.

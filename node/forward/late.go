@@ -119,7 +119,8 @@ func (f *Forwarder) OnResume() { f.pause = pause{ended: f.elapsed(), settled: f.
 // it holds a write until it is clear that its client is still there. It does so only once for each write, because an
 // overloaded machine pauses all the time. It also holds a write for the pause of noteQueueing.
 func (f *Forwarder) RefuseOrDelay(c *Call) bool {
-	if f.RefuseLate(c) {
+	if f.IsLate(c) {
+		f.RefuseLate(c)
 		return true
 	}
 	t := &c.times
@@ -134,21 +135,15 @@ func (f *Forwarder) RefuseOrDelay(c *Call) bool {
 	return true
 }
 
-// RefuseLate responds to a call that this agent may no longer begin with, and reports whether it did.
-func (f *Forwarder) RefuseLate(c *Call) bool {
-	if !f.isLate(c) {
-		return false
-	}
-	f.respond(c, f.tooLate(c))
-	return true
-}
+// RefuseLate responds to a call for which IsLate holds.
+func (f *Forwarder) RefuseLate(c *Call) { f.respond(c, f.tooLate(c)) }
 
 // Expired reports whether nobody waits for a call any more. Work that a server has begun for it must not commit then.
 func (f *Forwarder) Expired(c *Call) bool { return c.Abandoned() || f.now >= c.Deadline }
 
-// isLate reports whether a relayed write has missed its deadline. One that was sent before a pause ended is late even
+// IsLate reports whether a relayed write has missed its deadline. One that was sent before a pause ended is late even
 // if it has time left: its client may have left, and that client's next write may be first in line.
-func (f *Forwarder) isLate(c *Call) bool {
+func (f *Forwarder) IsLate(c *Call) bool {
 	by := c.times.startBy
 	return by != 0 && (clock.Over(by, f.elapsed()) || by-MaxTransit < f.pause.ended)
 }

@@ -198,7 +198,7 @@ func (f *Forwarder) noServer(c *Call) *wire.Response {
 		resp := NoLeader()
 		resp.Code = wire.NotLeader
 		return resp
-	case f.isLate(c):
+	case f.IsLate(c):
 		return f.tooLate(c)
 	case f.crosses(c.Req) && !c.retries.leaderless:
 		return noPath()
