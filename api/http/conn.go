@@ -89,9 +89,6 @@ type conn struct {
 	// allowed is how long it may be that.
 	allowed atomic.Int64
 	idle    atomic.Bool
-	// begun is when the header of its request came; 0: it has no request. sparedRequest is that time of the last request
-	// that spareOldest has chosen.
-	begun, sparedRequest atomic.Int64
 	// reading tells that the server reads a body. It may have to write that it waits, and the client has yet to send the
 	// body.
 	reading atomic.Bool
@@ -118,6 +115,7 @@ type conn struct {
 
 	framing framing.Watch
 	ahead   ahead
+	marks   marks
 }
 
 // startDeadline notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
@@ -145,7 +143,7 @@ func (c *conn) lateFor() time.Duration {
 // silent tells whether the client has been late for longer than a time.
 func (c *conn) silent(timeout time.Duration) bool { return c.lateFor() > timeout }
 
-// watch closes the connections of clients that are late, until stop is closed.
+// watch closes the connections of clients that are late, and chooses those that are spared, until stop is closed.
 func (cs *conns) watch(stop <-chan struct{}) {
 	look := time.NewTicker(min(time.Second, cs.clientTimeout/4))
 	defer look.Stop()
@@ -260,12 +258,14 @@ func closeWrite(c net.Conn) error {
 	return nil
 }
 
-// Read notes when a request begins.
+// Read notes when a request begins, and when it advances.
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 && c.idle.Load() {
 		c.startDeadline(c.of.header)
 		c.idle.Store(false)
+	} else if n > 0 {
+		c.noteTransfer()
 	}
 	return n, err
 }
@@ -279,6 +279,7 @@ func (c *conn) write(p []byte) (n int, err error) {
 	for begun := clock(); ; {
 		c.startDeadline(c.of.within(c.of.write))
 		m, err := c.Conn.Write(p[n:min(len(p), n+pieceSize)])
+		c.noteTransfer()
 		c.setPace(c.paceAfter(m))
 		if n += m; err != nil || n == len(p) {
 			c.lateSince.Store(0)
@@ -303,7 +304,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 // changed takes note of a connection that waits for its next request.
 func changed(c net.Conn, state http.ConnState) {
 	if c := under(c); c != nil && state == http.StateIdle {
-		c.begun.Store(0)
+		c.marks.begun.Store(0)
 		c.startDeadline(c.of.idle)
 		c.idle.Store(true)
 	}
@@ -354,7 +355,7 @@ func (c *conn) begin(w http.ResponseWriter, r *http.Request) bool {
 		c.startDeadline(linger)
 		return false
 	}
-	c.begun.Store(int64(clock()))
+	c.marks.begun.Store(int64(clock()))
 	if r.Body == http.NoBody {
 		return true
 	}

@@ -5,10 +5,13 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -36,34 +39,57 @@ func newSlowCrowd(t *testing.T, cfg Config, text string) *slowCrowd {
 	return crowd
 }
 
+// await waits until the server's end of a client's connection meets a condition.
+func (crowd *slowCrowd) await(t *testing.T, client net.Conn, holds func(*conn) bool) {
+	require.Eventually(t, func() bool {
+		crowd.conns.mu.Lock()
+		defer crowd.conns.mu.Unlock()
+		c := crowd.endOf(client)
+		return c != nil && holds(c)
+	}, 10*time.Second, time.Millisecond)
+}
+
+func (crowd *slowCrowd) endOf(client net.Conn) *conn {
+	for c := range crowd.conns.active {
+		if c.RemoteAddr().String() == client.LocalAddr().String() {
+			return c
+		}
+	}
+	return nil
+}
+
 // join returns when the server waits for a new client, and has only as many connections as places.
 func (crowd *slowCrowd) join(t *testing.T, text string) {
 	added := client(t, crowd.addr, text)
 	crowd.clients = append(crowd.clients, added)
-	require.Eventually(t, func() (waits bool) {
-		crowd.conns.mu.Lock()
-		defer crowd.conns.mu.Unlock()
-		for c := range crowd.conns.active {
-			if c.RemoteAddr().String() == added.LocalAddr().String() {
-				waits = text != stalled || c.begun.Load() != 0 && c.lateFor() > 0 && c.lateSince.Load() > c.begun.Load()
-			}
-		}
-		return waits && len(crowd.conns.active) <= slowPlaces
-	}, 10*time.Second, time.Millisecond)
+	crowd.await(t, added, func(c *conn) bool {
+		begun := c.marks.begun.Load()
+		return len(crowd.conns.active) <= slowPlaces && (text == "" || begun != 0 && c.lateSince.Load() >= begun)
+	})
 }
 
-// beLate makes all clients late by a time, and the older ones by a little more.
+// beLate makes all clients late by a time, and each older one by half a second more.
 func (crowd *slowCrowd) beLate(by time.Duration) {
 	crowd.conns.mu.Lock()
-	for c := range crowd.conns.active {
-		for i, own := range crowd.clients {
-			if c.RemoteAddr().String() == own.LocalAddr().String() {
-				c.lateSince.Store(int64(clock() - by + time.Duration(i)*time.Millisecond))
-			}
+	since := clock() - by
+	for _, client := range slices.Backward(crowd.clients) {
+		if c := crowd.endOf(client); c != nil {
+			c.lateSince.Store(int64(since))
+			since -= time.Second / 2
 		}
 	}
 	crowd.conns.mu.Unlock()
 	crowd.conns.spareOldest()
+}
+
+// advance lets each client send one more byte, after the server has waited for it.
+func (crowd *slowCrowd) advance(t *testing.T) {
+	crowd.beLate(grace)
+	for _, client := range crowd.clients {
+		_, err := io.WriteString(client, "x")
+		require.NoError(t, err)
+		crowd.await(t, client, func(c *conn) bool { return c.marks.advanced.Load() != 0 })
+	}
 }
 
 func TestSlowRequestsBeyondALimitOfConnectionsLetTheOlderHalfFinish(t *testing.T) {
@@ -72,14 +98,15 @@ func TestSlowRequestsBeyondALimitOfConnectionsLetTheOlderHalfFinish(t *testing.T
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			crowd := newSlowCrowd(t, cfg, stalled)
+			crowd.advance(t)
 			for range 3 * slowPlaces {
-				crowd.beLate(2 * grace)
+				crowd.beLate(grace)
 				crowd.join(t, stalled)
 			}
-			crowd.beLate(2 * grace)
+			crowd.beLate(grace)
 			require.Equal(t, http.StatusOK, status1(t, client(t, crowd.addr, whole)), "a bystander at the same address")
 			for _, c := range crowd.clients[:slowPlaces/2] {
-				_, err := io.WriteString(c, strings.Repeat("x", 99))
+				_, err := io.WriteString(c, strings.Repeat("x", 98))
 				require.NoError(t, err)
 				require.Equal(t, http.StatusOK, status1(t, c))
 			}
@@ -87,13 +114,14 @@ func TestSlowRequestsBeyondALimitOfConnectionsLetTheOlderHalfFinish(t *testing.T
 	}
 }
 
-func TestTheOldestRequestMakesWayIfItStandsStill(t *testing.T) {
+func TestASparedRequestMakesWayOnceItStandsStill(t *testing.T) {
 	t.Parallel()
 	for name, cfg := range limitsOfFourPlaces {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			crowd := newSlowCrowd(t, cfg, stalled)
-			crowd.beLate(2 * grace)
+			crowd.advance(t)
+			crowd.beLate(grace)
 			crowd.age(t, slowPlaces, 5*time.Second)
 			crowd.requireOldestMakesWay(t)
 		})
@@ -103,16 +131,77 @@ func TestTheOldestRequestMakesWayIfItStandsStill(t *testing.T) {
 func TestAnIncompleteHeaderIsNotSpared(t *testing.T) {
 	t.Parallel()
 	crowd := newSlowCrowd(t, Config{MaxConnsPerClient: slowPlaces}, "")
-	crowd.beLate(2 * grace)
+	crowd.beLate(grace)
 	crowd.requireOldestMakesWay(t)
 }
 
 func (crowd *slowCrowd) requireOldestMakesWay(t *testing.T) {
-	bystander := client(t, crowd.addr, whole)
-	require.Equal(t, http.StatusOK, status1(t, bystander))
-	_, _ = io.WriteString(crowd.clients[0], strings.Repeat("x", 99))
+	require.Equal(t, http.StatusOK, status1(t, client(t, crowd.addr, whole)))
 	require.NoError(t, crowd.clients[0].SetReadDeadline(time.Now().Add(clientTimeout/3)))
 	response, err := io.ReadAll(crowd.clients[0])
 	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.Empty(t, response)
+}
+
+// lateConns returns connections with late requests, the oldest first, which hosts have opened in turn.
+func lateConns(count, hosts int, advanced bool) (*conns, []*conn) {
+	cs, all := &conns{active: map[*conn]struct{}{}}, make([]*conn, count)
+	for i := range all {
+		c := &conn{host: strconv.Itoa(i % hosts)}
+		c.marks.begun.Store(int64(i + 1))
+		if c.lateSince.Store(int64(clock() - grace)); advanced {
+			c.noteTransfer()
+		}
+		cs.active[c], all[i] = struct{}{}, c
+	}
+	return cs, all
+}
+
+func assertOldestAreSpared(t *testing.T, cs *conns, all []*conn, count int) {
+	t.Helper()
+	cs.spareOldest()
+	for i, c := range all {
+		assert.Equal(t, i < count, c.spared(), "request %d", i)
+	}
+}
+
+func TestHalfOfTheRequestsThatAdvanceAreSparedAndFewOfTheOthers(t *testing.T) {
+	t.Parallel()
+	for _, hosts := range []int{1, 4, 64} {
+		cs, all := lateConns(64, hosts, true)
+		assertOldestAreSpared(t, cs, all, 32)
+		cs, all = lateConns(64, hosts, false)
+		assertOldestAreSpared(t, cs, all, 4)
+	}
+	cs, all := lateConns(1, 1, true)
+	assertOldestAreSpared(t, cs, all, 0)
+}
+
+func TestAnAddressHasOnlyHalfOfItsRequestsSparedBesideManyOtherConnections(t *testing.T) {
+	t.Parallel()
+	cs, all := lateConns(32, 1, false)
+	for range 100 {
+		cs.active[&conn{}] = struct{}{}
+	}
+	for round := 1; round <= 12; round++ {
+		count := min(2*round, 16)
+		assertOldestAreSpared(t, cs, all, count)
+		for _, c := range all[:count] {
+			c.noteTransfer()
+		}
+	}
+}
+
+func TestRequestsStaySparedWhileTheyHaveAtMostHalfOfAllConnections(t *testing.T) {
+	t.Parallel()
+	cs, all := lateConns(8, 1, true)
+	assertOldestAreSpared(t, cs, all, 4)
+	for _, c := range all[4:] {
+		c.lateSince.Store(0)
+	}
+	assertOldestAreSpared(t, cs, all, 4)
+	for _, c := range all[4:] {
+		delete(cs.active, c)
+	}
+	assertOldestAreSpared(t, cs, all, 2)
 }
