@@ -64,6 +64,9 @@ func (c *conn) Queued() (end func()) {
 	resume := c.pauseDeadline()
 	c.queued.Add(1)
 	return func() {
+		if hangup.Of(c.Conn) { // it must stay abandoned until net/http has closed it
+			c.gone.Store(true)
+		}
 		c.queued.Add(-1)
 		resume()
 	}
