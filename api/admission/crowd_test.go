@@ -235,11 +235,13 @@ func TestUploadsThatAreTooSlowToFinishMakeWayForTheirOwnCaller(t *testing.T) {
 }
 
 // download fetches a list of its own, and reads it through the client's link.
-func (a *agent) download(ctx context.Context, c *linked) bool {
+func (a *agent) download(ctx context.Context, c *linked) bool { return a.downloadAt(ctx, "", c) }
+
+func (a *agent) downloadAt(ctx context.Context, address string, c *linked) bool {
 	var r Request
 	defer r.Release()
 	req := &wire.Request{Read: &wire.Read{Query: &catalog.KVListQuery{}}}
-	resp := a.Fetch(ctx, &r, Caller{Client: c}, "", req, func(*wire.Request) *wire.Response {
+	resp := a.Fetch(ctx, &r, Caller{Address: address, Client: c}, "", req, func(*wire.Request) *wire.Response {
 		return &wire.Response{Answer: &catalog.Answer{Next: "b"}}
 	})
 	for left := sizeOfPages; resp.Code == wire.OK && left > 0; left -= packet {
@@ -306,6 +308,28 @@ func TestSlowReadersThatRetryGetWorkDoneAndLetAFastOnePass(t *testing.T) {
 			}
 			a.Wait()
 			assert.GreaterOrEqual(t, int(done.Load()), rounds*fit*2/5, rate)
+		})
+	}
+}
+
+// None of the hosts reaches minRate, and only some of the readers are slow by their own doing.
+func TestSlowReadersOfManyHostsGetWorkDoneAndLetAFastOnePass(t *testing.T) {
+	t.Parallel()
+	const fit, rounds, rate = ResponseMemory / sizeOfPages, 2, 30_000
+	for _, throttles := range []bool{false, true} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			each := sizeOfPages * time.Second / rate
+			done, _ := a.job(190, rounds*each+each/2, func(host int) bool {
+				c := readerAt(rate)
+				c.throttles = throttles
+				return a.downloadAt(t.Context(), strconv.Itoa(host), c)
+			})
+			for range 3 {
+				time.Sleep(10 * time.Second)
+				assert.True(t, a.downloadAt(t.Context(), "other", readerAt(fastReader)), throttles)
+			}
+			a.Wait()
+			assert.GreaterOrEqual(t, int(done.Load()), rounds*fit*2/5, throttles)
 		})
 	}
 }

@@ -82,7 +82,7 @@ type Budget struct {
 	nextEviction time.Duration
 	lastCrowded  time.Duration            // when the queue was last seen not to be short
 	nextSample   time.Duration            // from then on a throttled holder is evicted even if it belongs to the protected half
-	moved        map[prefix]time.Duration // when the lagging holders of a host were last fast enough together
+	moved        map[prefix]time.Duration // when the lagging holders of a host, or of all, were last fast enough together
 }
 
 // New returns a budget of which nothing is used.

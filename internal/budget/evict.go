@@ -28,7 +28,7 @@ type Holder interface {
 	Evict() bool
 }
 
-// Mover is a Holder that may be slow only because it shares a link with others of its host.
+// Mover is a Holder that may be slow only because it shares a link with others.
 type Mover interface {
 	Holder
 	// Speed is its rate since it has fallen behind, as a part of the rate that is demanded; 0 if it is not behind. moves
@@ -155,7 +155,7 @@ func victim(claims []*Claim, level int, rank func(*Claim) time.Duration) *Claim 
 	if c := highest(claims, rank); c == nil || level == len(fair.Caller{}) {
 		return c
 	}
-	groups, total := groupBy(claims, level)
+	groups, total := groupBy(claims, level, rank)
 	for _, g := range groups {
 		if g.held < total/len(groups) {
 			break
@@ -170,10 +170,12 @@ func victim(claims []*Claim, level int, rank func(*Claim) time.Duration) *Claim 
 type group struct {
 	claims []*Claim
 	held   int
+	rank   time.Duration // the highest of its claims
 }
 
-// groupBy groups claims by one level of their callers' names. The group that holds most comes first.
-func groupBy(claims []*Claim, level int) (groups []group, total int) {
+// groupBy groups claims by one level of their callers' names. The group that holds most comes first, and among equal ones
+// that with the highest rank.
+func groupBy(claims []*Claim, level int, rank func(*Claim) time.Duration) (groups []group, total int) {
 	index := map[string]int{}
 	for _, c := range claims {
 		i, known := index[c.Caller[level]]
@@ -182,10 +184,10 @@ func groupBy(claims []*Claim, level int) (groups []group, total int) {
 			groups = append(groups, group{})
 			index[c.Caller[level]] = i
 		}
-		groups[i] = group{append(groups[i].claims, c), groups[i].held + c.held}
+		groups[i] = group{append(groups[i].claims, c), groups[i].held + c.held, max(groups[i].rank, rank(c))}
 		total += c.held
 	}
-	slices.SortStableFunc(groups, func(a, b group) int { return cmp.Compare(b.held, a.held) })
+	slices.SortStableFunc(groups, func(a, b group) int { return cmp.Or(cmp.Compare(b.held, a.held), cmp.Compare(b.rank, a.rank)) })
 	return groups, total
 }
 

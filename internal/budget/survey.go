@@ -38,6 +38,9 @@ type prefix struct {
 	levels int
 }
 
+// everybody is the prefix of all callers.
+var everybody prefix
+
 func prefixOf(name fair.Caller, levels int) prefix {
 	p := prefix{levels: levels}
 	copy(p.name[:], name[:levels])
@@ -62,6 +65,7 @@ func (b *Budget) survey(now time.Duration) *survey {
 			var speed float64
 			if speed, own.moves = m.Speed(); own.moves && speed > 0 {
 				speeds[prefixOf(c.Caller, hostLevels)] += speed
+				speeds[everybody] += speed
 			}
 		}
 		if own.stalled > 0 {
@@ -98,10 +102,17 @@ func (s *survey) remove(c *Claim) {
 	s.staying, s.held = slices.DeleteFunc(s.staying, func(other *Claim) bool { return other == c }), nil
 }
 
-// moves tells whether a slow holder makes progress, and those of its host together are fast enough.
+// moves tells whether a slow holder makes progress, and all that lag are fast enough together.
 func (s *survey) moves(c *Claim) bool {
-	_, together := s.moved[prefixOf(c.Caller, hostLevels)]
+	_, together := s.moved[everybody]
 	return together && s.slow[c].moves
+}
+
+// throttles tells whether the next holder may be faster than a moving one. It cannot be if it comes from the same host,
+// and that host's many requests fill a link. A host with few may share a link with others, or have a slow one of its own.
+func (s *survey) throttles(c *Claim) bool {
+	_, crowded := s.moved[prefixOf(c.Caller, hostLevels)]
+	return !crowded || c.Holder.(Mover).Throttles()
 }
 
 // rankStalled puts the slowest first.
@@ -124,9 +135,7 @@ func (s *survey) rankMoving(c *Claim) time.Duration {
 func (s *survey) rankThrottled() func(*Claim) time.Duration {
 	throttles := map[*Claim]bool{}
 	for _, c := range s.staying {
-		if m, ok := c.Holder.(Mover); ok && s.moves(c) && m.Throttles() {
-			throttles[c] = true
-		}
+		throttles[c] = s.moves(c) && s.throttles(c)
 	}
 	return func(c *Claim) time.Duration {
 		if !throttles[c] {
