@@ -108,8 +108,8 @@ func (s *survey) moves(c *Claim) bool {
 	return together && s.slow[c].moves
 }
 
-// throttles tells whether the next holder may be faster than a moving one. It cannot be if it comes from the same host,
-// and that host's many requests fill a link. A host with few may share a link with others, or have a slow one of its own.
+// throttles tells whether a holder that moves is slow by its own doing. That is assumed if its host has too few slow
+// requests to be fast enough together, because nothing shows that a waiter would share their link.
 func (s *survey) throttles(c *Claim) bool {
 	_, crowded := s.moved[prefixOf(c.Caller, hostLevels)]
 	return !crowded || c.Holder.(Mover).Throttles()
