@@ -24,6 +24,7 @@ import (
 	"concord/ca"
 	"concord/catalog"
 	"concord/internal/loglimit"
+	"concord/internal/sleep"
 	"concord/transport/network"
 	"concord/wire"
 )
@@ -92,6 +93,9 @@ const (
 // errNone says that the leader has not created the authority yet.
 var errNone = errors.New("the mesh CA is not initialized yet: try again in a moment")
 
+// noLeader is the error of a read at a server that has yet to get its state from a leader.
+type noLeader struct{ error }
+
 // Run looks after the authority until the context ends.
 func (k *Keeper) Run(ctx context.Context) {
 	pause, wait, primary := retry, retry, make(chan struct{}, 1)
@@ -121,7 +125,13 @@ func (k *Keeper) Run(ctx context.Context) {
 			index, pause = max(next, 1), retry
 			continue
 		}
-		say := k.cfg.Log.Debug // a server often has no leader yet when it starts
+		// After an election, client agents soon come with new certificates, which a long pause would make this server refuse.
+		if errors.As(err, new(noLeader)) {
+			index, pause = 0, retry
+			sleep.For(ctx, retry)
+			continue
+		}
+		say := k.cfg.Log.Debug
 		if pause > patient || errors.Is(err, errRoot) {
 			say = k.cfg.Log.Warn
 		}
@@ -168,7 +178,11 @@ func (k *Keeper) read(ctx context.Context, after uint64, wait time.Duration) (*c
 	read := &wire.Read{Query: &catalog.AuthorityQuery{}, MinIndex: after, Wait: wait, Consistency: wire.Stale}
 	resp := k.servers.Do(ctx, &wire.Request{Trusted: true, Read: read}) // the key does not leave the servers
 	if resp.Code != wire.OK {
-		return nil, 0, errors.New(cmp.Or(resp.Err, "no answer"))
+		err := errors.New(cmp.Or(resp.Err, "no answer"))
+		if resp.Code == wire.NoLeader {
+			err = noLeader{err}
+		}
+		return nil, 0, err
 	}
 	return resp.Answer.Value.(*catalog.Authority), resp.Answer.Index, nil
 }
