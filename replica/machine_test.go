@@ -77,8 +77,11 @@ func (c *cluster) startInspected(name string, disk func(files.FS) files.FS) (s *
 	return s
 }
 
+// lead makes a server the leader, and returns when it has applied all committed commands. Only a read waits for that:
+// after a restart, Transfer and Status may return before the replay has ended.
 func (c *cluster) lead(name string) (term uint64) {
 	require.NoError(c.t, c.servers[name].Transfer(c.ctx(), name))
+	require.NoError(c.t, c.servers[name].Read(c.ctx(), func() {}))
 	c.requireCount(int(c.status(name).Commands), name)
 	return c.status(name).Raft.Term
 }
