@@ -14,6 +14,9 @@ func (t *Trial) run(r *reader) Answer {
 	a := &applier{reader: *r}
 	refused := t.refuse(a)
 	if refused == nil {
+		refused = a.permitDeletedChecks(t.Command)
+	}
+	if refused == nil {
 		refused = a.permitCode(t.Command)
 	}
 	r.fail(a.err)

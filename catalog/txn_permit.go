@@ -1,6 +1,11 @@
 package catalog
 
-import "concord/acl"
+import (
+	"cmp"
+	"slices"
+
+	"concord/acl"
+)
 
 // Permissions of transactions. A client gets the error of each operation that it may not do. What it may not read is
 // missing in the results.
@@ -66,4 +71,40 @@ func (op *TxnOp) permitKey(by *Rights) error {
 		return (&KVWrite{Op: KVDeleteTree, Key: op.KV.Key}).permit(nil, by)
 	}
 	return by.Need(acl.Key, acl.Write, op.KV.Key)
+}
+
+func (op *TxnOp) deletesCheck() bool {
+	return op.Check != nil && (op.Verb == TxnDelete || op.Verb == TxnDeleteCAS)
+}
+
+// DeletesCheck tells whether a command is a transaction that deletes a check.
+func DeletesCheck(c Command) bool {
+	txn, ok := c.(*TxnWrite)
+	return ok && slices.ContainsFunc(txn.Ops, func(op TxnOp) bool { return op.deletesCheck() })
+}
+
+// permitDeletedChecks is the result of a transaction that deletes a check without the permission of the check's stored
+// owner; nil: it may. The leader asks before the log, because servers of earlier releases apply it without asking.
+func (a *applier) permitDeletedChecks(c Command) *Result {
+	if !DeletesCheck(c) {
+		return nil
+	}
+	denied := failing(c.(*TxnWrite).Ops, func(op *TxnOp) error {
+		if !op.deletesCheck() || a.permitNode(a.by, op.Check.Node, "") == nil {
+			return nil
+		}
+		// The check may be created before the transaction is applied, so its absence permits nothing.
+		if err := a.by.NeedAny(acl.Service, acl.Write); err != nil {
+			return err
+		}
+		old, _ := a.check(fold(op.Check.Node), fold(cmp.Or(op.Check.CheckID, op.Check.Name)))
+		if old != nil && (old.ServiceID == "" || !a.by.Allows(acl.Service, acl.Write, old.ServiceName)) {
+			return errDenied // its owner may be a secret
+		}
+		return nil
+	})
+	if len(denied) == 0 {
+		return nil
+	}
+	return &Result{Txn: &TxnAnswer{Errors: denied, Denied: true}}
 }

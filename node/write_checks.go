@@ -100,15 +100,16 @@ func (p *proposals) permitted(w *write) decision {
 	})
 }
 
-// needsEarlyDenial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If
-// such a transaction were denied in the log, followers of an earlier release would give it the room of keys.
+// needsEarlyDenial tells whether a command brings code into proxies, deletes a check in a transaction, or is a
+// transaction with an idempotency key. If the last were denied in the log, followers of an earlier release would give
+// it the room of keys.
 func needsEarlyDenial(c *call) bool {
 	if wire.IsKVWrite(c.Req.Command) { // most commands are
 		return false
 	}
 	cmd, err := wire.DecodeCommand(c.Req.Command)
 	_, txn := cmd.(*catalog.TxnWrite)
-	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd))
+	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd) || catalog.DeletesCheck(cmd))
 }
 
 // stillWanted drops a write whose client has left, and a command of the leader whose client's procedure has expired.
