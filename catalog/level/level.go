@@ -41,6 +41,7 @@ var releases = []Release{
 	{Name: "concord.4", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.5", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.6", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
+	{Name: "concord.7", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 }
 
 func span(first, last byte) (all []byte) {

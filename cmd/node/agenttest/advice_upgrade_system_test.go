@@ -21,7 +21,7 @@ func TestAServerThatIsTooOldIsAddedAfterItsUpgrade(t *testing.T) {
 		late.Level = level.Concord3
 		late.Start()
 		a.awaitFinding("server-too-old")
-		a.awaitUpgradeStatus(`s4 +server \(not added\) +alive +concord.3\n(?s).*Next step: +upgrade s4 to concord.6`)
+		a.awaitUpgradeStatus(`s4 +server \(not added\) +alive +concord.3\n(?s).*Next step: +upgrade s4 to concord.7`)
 		c.upgradeTo(level.Newest, late)
 		require.Nil(w, a.finding("server-too-old"))
 	})
@@ -63,7 +63,7 @@ func TestTheLimitForAFloodWaitsForTheEndOfAnUpgrade(t *testing.T) {
 		primary.upgradeTo(level.Newest, primary.Servers...)
 		flooded.upgradeTo(level.Newest, flooded.Servers...)
 		a := flooded.Servers[0]
-		a.awaitUpgradeStatus(`s1 +server +alive +concord.6\n(?s).*finish -datacenter=dc1`, "-datacenter=dc1")
+		a.awaitUpgradeStatus(`s1 +server +alive +concord.7\n(?s).*finish -datacenter=dc1`, "-datacenter=dc1")
 		a.Put("/v1/kv/big", strings.Repeat("x", 400_000))
 		flood := func() (refused bool) {
 			for range 44 {

@@ -73,7 +73,7 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 		order := append(c.Followers(), c.Leader())
 		a, last := order[0], order[2]
 		c.upgradeTo(level.Newest, order[:2]...)
-		a.awaitUpgradeStatus(`Rollback: +possible, to concord.3\nNext step: +upgrade `+last.Name+` to concord.6`, "-stale")
+		a.awaitUpgradeStatus(`Rollback: +possible, to concord.3\nNext step: +upgrade `+last.Name+` to concord.7`, "-stale")
 		require.Contains(w, a.finding("versions-mixed").What, "concord.3 on c1, "+last.Name+";")
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), "upgrade all servers first")
 
@@ -92,7 +92,7 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 			"These client agents still run an earlier release, and keep working: c1.\n", a.finishAsTold(note.Remedy))
 		require.Contains(w, a.finishAsTold(note.Remedy), "Nothing to finish")
 		require.Nil(w, a.finding("upgrade-unfinished"))
-		a.awaitUpgradeStatus(`Rollback: +not possible, except to concord.5, .*\nNext step: +upgrade c1 to concord.6`)
+		a.awaitUpgradeStatus(`Rollback: +not possible, except to concord.5, .*\nNext step: +upgrade c1 to concord.7`)
 
 		c.upgradeTo(level.Newest, c.Clients...)
 		a.awaitUpgradeStatus(`Next step: +none`)

@@ -15,9 +15,9 @@ import (
 	"concord/internal/testcluster"
 )
 
-// earlierReleases are the commits of concord.1 to concord.5. The programs of a test have the same order, and end with
+// earlierReleases are the commits of concord.1 to concord.6. The programs of a test have the same order, and end with
 // that of this module.
-var earlierReleases = []string{"f236d751", withoutHistory, "86bf591a", "bcd704fe", "b3d9e022"}
+var earlierReleases = []string{"f236d751", withoutHistory, "86bf591a", "bcd704fe", "b3d9e022", "18b60b8c"}
 
 const tooOldForBackups = "the agent's release is too old for this cluster's snapshots"
 

@@ -27,6 +27,7 @@ const (
 	concord3 = "concord.3"
 	concord4 = "concord.4"
 	concord5 = "concord.5"
+	concord6 = "concord.6"
 	today    = "today"
 )
 

@@ -29,7 +29,7 @@ import (
 
 // releaseCommits has the commit of each released row of package level.
 var releaseCommits = map[string]string{"concord.1": "f236d751", "concord.2": "5264a38b", "concord.3": "86bf591a",
-	"concord.4": "bcd704fe", "concord.5": "b3d9e022"}
+	"concord.4": "bcd704fe", "concord.5": "b3d9e022", "concord.6": "18b60b8c"}
 
 // eachRelease runs a test for each row of the table but the last, which is not released.
 func eachRelease(t *testing.T, test func(t *testing.T, row level.Release, commit string)) {

@@ -237,11 +237,11 @@ func TestUpgradeFromConcord4(t *testing.T) {
 			restartAs(programOf(t, today), syscall.SIGINT, p)
 		}
 		awaitText(t, first, "/v1/operator/upgrade",
-			`"Phase":"`+want+`","Format":"concord.4","Target":"concord.6","RollbackTo":"concord.4","FromLeader":true`)
+			`"Phase":"`+want+`","Format":"concord.4","Target":"concord.7","RollbackTo":"concord.4","FromLeader":true`)
 	}
 	awaitVoters(t, c)
 	upgrade("upgrading", first)
-	require.Regexp(t, `possible, to concord.4\nNext step: +upgrade \S+, \S+ to concord.6, and then run`,
+	require.Regexp(t, `possible, to concord.4\nNext step: +upgrade \S+, \S+ to concord.7, and then run`,
 		mustRun(t, first, "operator", "upgrade", "status"))
 	upgrade("ready", c.Servers[1:]...)
 	restartAs(programOf(t, concord4), syscall.SIGINT, c.Servers...)
@@ -251,27 +251,27 @@ func TestUpgradeFromConcord4(t *testing.T) {
 	require.Equal(t, "again", string(c.Client.Must("GET", "/v1/kv/back?raw", nil)))
 }
 
-// TestUpgradeWithinAFormat follows the status from concord.5, whose data format this release still has.
+// TestUpgradeWithinAFormat follows the status from concord.6, whose data format this release still has.
 func TestUpgradeWithinAFormat(t *testing.T) {
 	t.Parallel()
-	c := testcluster.StartClusterOf(t, programOf(t, concord5), nil)
+	c := testcluster.StartClusterOf(t, programOf(t, concord6), nil)
 	first := c.Servers[0]
 	upgrade := func(want string, agents ...*testcluster.Agent) {
 		for _, p := range agents {
 			restartAs(programOf(t, today), syscall.SIGINT, p)
 		}
 		awaitText(t, first, "/v1/operator/upgrade",
-			`"Phase":"`+want+`","Format":"concord.5","Target":"concord.6","RollbackTo":"","FromLeader":true`)
+			`"Phase":"`+want+`","Format":"concord.5","Target":"concord.7","RollbackTo":"","FromLeader":true`)
 	}
 	awaitVoters(t, c)
 	upgrade("upgrading", first)
-	require.Regexp(t, `except to concord.5.*\nNext step: +upgrade \S+, \S+ to concord.6\n`,
+	require.Regexp(t, `except to concord.5.*\nNext step: +upgrade \S+, \S+ to concord.7\n`,
 		mustRun(t, first, "operator", "upgrade", "status"))
 	upgrade("finished", c.Servers[1:]...)
 	report, _ := first.Run("doctor")
 	require.NotContains(t, report, "upgrade finish")
 	require.Regexp(t, `Nothing to finish.*\n.*still run an earlier release.*`+c.Client.Name,
 		mustRun(t, first, "operator", "upgrade", "finish"))
-	restartAs(programOf(t, concord5), syscall.SIGINT, c.Servers...)
+	restartAs(programOf(t, concord6), syscall.SIGINT, c.Servers...)
 	first.Must("PUT", "/v1/kv/back", "again")
 }
