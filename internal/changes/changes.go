@@ -16,11 +16,12 @@ import (
 const (
 	// Folder has the scripts.
 	Folder = "cmd/node/e2e/testdata/changed"
-	// Corrected is the exit code with which the function "wrong" of the scripts' prelude says that a result is gone.
-	Corrected = 222
 
 	// The first releases whose lines under "Changed", and whose upgrade notes, need scripts.
 	firstForLines, firstForNotes = 5, 6
+	// firstForHalves is the first release whose corrections and breaks need both halves, and whose breaks need a reason
+	// of security.
+	firstForHalves = 7
 
 	noNotes = "There are none."
 )
@@ -29,7 +30,11 @@ var (
 	mark    = regexp.MustCompile(`<!-- ([\w-]+\.sh) -->`)
 	comment = regexp.MustCompile(`<!--.*?-->`)
 	claim   = regexp.MustCompile(`\*\*Corrects a wrong result:\*\* [^|]*\w`)
+	broken  = regexp.MustCompile(`\*\*Break:\*\* [^|]*\w`)
 	release = regexp.MustCompile(`^(?:## |### Changes in )concord\.(\d+)(?: \(.*\))?$`)
+
+	wrongCheck = regexp.MustCompile(`(?m)^\s*wrong \S`)
+	rightCheck = regexp.MustCompile(`(?m)^\s*right \S`)
 
 	heading   = regexp.MustCompile(`^#+ `)
 	item      = regexp.MustCompile(`^([-*+] |\d+[.)] |\||<(li|tr|p)\b)`)
@@ -37,45 +42,56 @@ var (
 	tableHead = regexp.MustCompile(`^\| if you have \|( what changes in concord\.\d+ \|)? what to do \|$`)
 )
 
-// Script says how a script has to end.
-type Script struct {
-	Before   string // the release before that of its line or note
-	Corrects bool   // its note says which wrong result that release has corrected
-}
-
 // Read returns the scripts by their file names, and all that is wrong with the marks.
 func Read(repository fs.FS) (map[string]Script, error) {
 	changelog, err1 := fs.ReadFile(repository, "CHANGELOG.md")
 	guide, err2 := fs.ReadFile(repository, "docs/guides/upgrade.md")
 	files, err3 := fs.Glob(repository, Folder+"/*")
-	r := reader{files: files, scripts: map[string]Script{}, problems: []error{err1, err2, err3}}
+	r := reader{files: files, scripts: map[string]Script{}, named: map[mention]bool{}, problems: []error{err1, err2, err3}}
 	r.readChangelog(string(changelog))
 	r.readGuide(string(guide))
 	for _, file := range files {
-		if _, named := r.scripts[path.Base(file)]; !named {
-			r.refuse(file, "no line or note names this script")
-		}
+		text, err := fs.ReadFile(repository, file)
+		r.problems = append(r.problems, err)
+		r.check(path.Base(file), text)
 	}
 	return r.scripts, errors.Join(r.problems...)
-}
-
-// Judge returns what is wrong with the end of a run, with a release or with today's code.
-func (s Script) Judge(today bool, code int, output string) error {
-	switch mustFail := today && s.Corrects; {
-	case !mustFail && code != 0:
-		return fmt.Errorf("the script fails with the exit code %d", code)
-	case mustFail && code == 0:
-		return errors.New("the script succeeds, so its note corrects no wrong result: remove that claim")
-	case mustFail && (code != Corrected || strings.Contains(output, "command not found")):
-		return fmt.Errorf(`the script fails with the exit code %d, but not because its check with "wrong" does`, code)
-	}
-	return nil
 }
 
 type reader struct {
 	files    []string
 	scripts  map[string]Script
+	named    map[mention]bool
 	problems []error
+}
+
+// mention is a mark of a script in one section about a release.
+type mention struct{ script, before, section string }
+
+// The sections that name scripts.
+const (
+	underChanged  = "### Changed"
+	underSecurity = "### Security"
+	underNotes    = "## Upgrade notes"
+)
+
+// check compares a script with all that names it.
+func (r *reader) check(name string, text []byte) {
+	s, named := r.scripts[name]
+	in := func(section string) bool { return r.named[mention{name, s.Before, section}] }
+	switch {
+	case !named:
+		r.refuse(name, "no line or note names this script")
+	case s.BothHalves && !wrongCheck.Match(text):
+		r.refuse(name, `begin a line with "wrong", to check the result that is corrected`)
+	case s.BothHalves && !rightCheck.Match(text):
+		r.refuse(name, `add the second half: begin a line with "right", to check the nearest user for whom the old `+
+			"result was right")
+	case s.Kind == Break && !(in(underChanged) && in(underNotes)):
+		r.refuse(name, `a break needs both an upgrade note and a line under "Changed"`)
+	case s.Kind == Break && s.BothHalves && !in(underSecurity):
+		r.refuse(name, `only a security fix may be a break: serve both users, or mark its line under "Security" too`)
+	}
 }
 
 func (r *reader) refuse(what, why string) {
@@ -83,22 +99,26 @@ func (r *reader) refuse(what, why string) {
 }
 
 func (r *reader) readChangelog(text string) {
-	number, changed := 0, false
+	number, section := 0, ""
 	for _, block := range blocks(text) {
 		switch n := releaseOf(block); {
 		case n != 0:
-			number, changed = n, false
+			number, section = n, ""
 		case strings.HasPrefix(block, "### "):
-			changed = block == "### Changed"
-		case changed && number >= firstForLines:
-			r.add(block, number, false)
+			section = block
+		case section == underChanged && number >= firstForLines:
+			r.add(block, number, section)
+		case section == underSecurity:
+			for _, m := range mark.FindAllStringSubmatch(block, -1) {
+				r.named[mention{m[1], before(number), section}] = true
+			}
 		}
 	}
 }
 
 // readGuide takes all that follows the heading of a release for its notes, also further headings.
 func (r *reader) readGuide(text string) {
-	_, notes, found := strings.Cut(text, "\n## Upgrade notes\n")
+	_, notes, found := strings.Cut(text, "\n"+underNotes+"\n")
 	if !found {
 		r.refuse("Upgrade notes", "the upgrade guide lacks this section")
 	}
@@ -110,27 +130,38 @@ func (r *reader) readGuide(text string) {
 		case number == 0:
 			r.refuse(block, `put this under "Changes in concord.N"`)
 		case number >= firstForNotes && block != noNotes && !tableHead.MatchString(block):
-			r.add(block, number, claim.MatchString(comment.ReplaceAllString(block, "")))
+			r.add(block, number, underNotes)
 		}
 	}
 }
 
-func (r *reader) add(block string, number int, corrects bool) {
-	marks := mark.FindAllStringSubmatch(block, -1)
-	if len(marks) == 0 && strings.TrimSpace(comment.ReplaceAllString(block, "")) != "" {
+func (r *reader) add(block string, number int, section string) {
+	marks, visible := mark.FindAllStringSubmatch(block, -1), comment.ReplaceAllString(block, "")
+	if len(marks) == 0 && strings.TrimSpace(visible) != "" {
 		r.refuse(block, "end this with <!-- NAME.sh -->, and put that script into "+Folder)
 	}
+	script := Script{Before: before(number)}
+	if broken.MatchString(visible) {
+		script.Kind = Break
+	} else if section == underNotes && claim.MatchString(visible) {
+		script.Kind = Correction
+	}
+	script.BothHalves = script.Kind != Compatible && number >= firstForHalves
 	for _, m := range marks {
-		name, script := m[1], Script{fmt.Sprint("concord.", number-1), corrects}
+		name := m[1]
+		r.named[mention{name, script.Before, section}] = true
 		if !slices.Contains(r.files, path.Join(Folder, name)) {
 			r.refuse(name, "there is no such script in "+Folder)
 		} else if other, named := r.scripts[name]; named && other != script {
-			r.refuse(name, "its lines and notes differ in their release, or in whether it must fail")
+			r.refuse(name, "its lines and notes differ in their release, or in their label")
 		} else {
 			r.scripts[name] = script
 		}
 	}
 }
+
+// before is the name of the release before the one with a number.
+func before(number int) string { return fmt.Sprint("concord.", number-1) }
 
 // releaseOf is the number of the release that a heading begins, or 0.
 func releaseOf(block string) (number int) {

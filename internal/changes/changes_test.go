@@ -15,11 +15,17 @@ func TestRead(t *testing.T) {
 		changed  = "## concord.6 (unreleased)\n\n### Changed\n\n"
 		table    = "| if you have | what to do |\n|---|---|\n"
 		corrects = "**Corrects a wrong\nresult:** it lost a key."
+		breaks   = "**Break:** it refuses a token."
+		seven    = "### Changes in concord.7\n\n"
+		line7    = "## concord.7\n### Changed\n- " + breaks + a
+		security = "\n### Security\n- Bare.\n- A hole." + a
+		halves   = "wrong true\nright true\n"
 		unmarked = `Bare.": end this with`
 	)
-	holds, fails := Script{"concord.5", false}, Script{"concord.5", true}
+	holds, fails := Script{Before: "concord.5"}, Script{Before: "concord.5", Kind: Correction}
 	for name, x := range map[string]struct {
 		changelog, notes string
+		script           string
 		want             Script
 		problem          string
 	}{
@@ -30,7 +36,7 @@ func TestRead(t *testing.T) {
 		"a line's claim":     {changelog: changed + "- " + corrects + a, want: holds},
 		"no notes":           {changelog: changed + "- One." + a, notes: six + noNotes, want: holds},
 		"a line and a note":  {changelog: changed + "- One." + a, notes: six + "One." + a, want: holds},
-		"a line and a claim": {changelog: changed + "- One." + a, notes: six + corrects + a, problem: "whether it must fail"},
+		"a line and a claim": {changelog: changed + "- One." + a, notes: six + corrects + a, problem: "their label"},
 
 		"a row":               {notes: six + table + "| x | y" + a + " |", want: holds},
 		"a note of 5":         {notes: six + "One." + a + "\n### Changes in concord.5\nBare.", want: holds},
@@ -54,8 +60,31 @@ func TestRead(t *testing.T) {
 		"a missing script":   {notes: six + "One. <!-- b.sh -->" + a, problem: `"b.sh": there is no such script`},
 		"a script left over": {notes: six + noNotes, problem: "no line or note names"},
 		"two releases":       {notes: "### Changes in concord.7\nOne." + a + "\n" + six + "One." + a, problem: "their release"},
+
+		"both halves":         {notes: seven + corrects + a, script: halves, want: Script{"concord.6", Correction, true}},
+		"no first half":       {notes: seven + corrects + a, script: "right true", problem: `with "wrong"`},
+		"no second half":      {notes: seven + corrects + a, script: "wrong true", problem: "add the second half"},
+		"a half in a comment": {notes: seven + corrects + a, script: "wrong true\n# right true", problem: "second half"},
+		"no claim, no halves": {notes: seven + "One." + a, want: Script{Before: "concord.6"}},
+
+		"a break": {changelog: line7 + security, notes: seven + breaks + a, script: halves,
+			want: Script{"concord.6", Break, true}},
+		"a break of 6": {changelog: changed + "- " + breaks + a, notes: six + breaks + a,
+			want: Script{Before: "concord.5", Kind: Break}},
+		"a break without its second half": {changelog: line7 + security, notes: seven + breaks + a, script: "wrong true",
+			problem: "second half"},
+		"a break for another reason": {changelog: line7, notes: seven + breaks + a, script: halves,
+			problem: "only a security fix"},
+		"a break for an earlier hole": {changelog: line7 + "\n## concord.6" + security, notes: seven + breaks + a,
+			script: halves, problem: "only a security fix"},
+		"a break without a line": {changelog: "## concord.7" + security, notes: seven + breaks + a, script: halves,
+			problem: "needs both"},
+		"a break without a note": {changelog: line7 + security, script: halves, problem: "needs both"},
+		"a break as a correction": {changelog: line7 + security, notes: seven + corrects + a, script: halves,
+			problem: "their label"},
 	} {
-		scripts, err := Read(fstest.MapFS{"CHANGELOG.md": {Data: []byte(x.changelog)}, Folder + "/a.sh": {},
+		scripts, err := Read(fstest.MapFS{"CHANGELOG.md": {Data: []byte(x.changelog)},
+			Folder + "/a.sh":         {Data: []byte(x.script)},
 			"docs/guides/upgrade.md": {Data: []byte("# Upgrade\n\n## Upgrade notes\n" + x.notes)}})
 		if x.problem != "" {
 			require.ErrorContains(t, err, x.problem, name)
@@ -70,25 +99,52 @@ func TestRead(t *testing.T) {
 
 func TestJudge(t *testing.T) {
 	t.Parallel()
+	const (
+		old       = "wrong holds\nright holds\n"
+		corrected = "wrong fails\nright holds\n"
+		broke     = "wrong fails\nright holds\nright fails\n"
+	)
+	compatible, ofSix, brokenInSix := Script{}, Script{Kind: Correction}, Script{Kind: Break}
+	correction, broken := Script{Kind: Correction, BothHalves: true}, Script{Kind: Break, BothHalves: true}
 	for name, x := range map[string]struct {
-		corrects, today bool
-		code            int
-		output          string
-		passes          bool
+		script  Script
+		changed bool
+		run     Run
+		problem string
 	}{
-		"it still works":             {today: true, passes: true},
-		"a break":                    {today: true, code: 1},
-		"a correction without claim": {today: true, code: Corrected},
-		"it never worked":            {code: 1},
-		"the wrong result":           {corrects: true, passes: true},
-		"the result was never wrong": {corrects: true, code: Corrected},
-		"a correction":               {corrects: true, today: true, code: Corrected, passes: true},
-		"a claim without need":       {corrects: true, today: true},
-		"another failure":            {corrects: true, today: true, code: 1},
-		"a timeout":                  {corrects: true, today: true, code: -1},
-		"a missing program":          {corrects: true, today: true, code: Corrected, output: "jq: command not found"},
+		"it still works":             {compatible, true, Run{}, ""},
+		"it no longer works":         {compatible, true, Run{Code: 1}, "exit code 1"},
+		"it never worked":            {compatible, false, Run{Code: 1}, "exit code 1"},
+		"a correction without claim": {compatible, true, Run{Verdicts: corrected}, "claims neither"},
+		"a break without claim":      {compatible, true, Run{Verdicts: "right fails\n"}, "claims neither"},
+
+		"before a correction":        {correction, false, Run{Verdicts: old}, ""},
+		"a correction":               {correction, true, Run{Verdicts: corrected}, ""},
+		"a correction of 6":          {ofSix, true, Run{Verdicts: "wrong fails\n"}, ""},
+		"no check at all":            {ofSix, true, Run{}, `no check with "wrong"`},
+		"the result was never wrong": {correction, false, Run{Verdicts: corrected}, "no user had"},
+		"the result was never right": {correction, false, Run{Verdicts: "wrong holds\nright fails\n"}, "no user had"},
+		"a claim without need":       {correction, true, Run{Verdicts: old}, "still there"},
+		"half a correction":          {correction, true, Run{Verdicts: old + corrected}, "still there"},
+		"a correction that breaks":   {correction, true, Run{Verdicts: broke}, "serve that user"},
+		"no second half before":      {correction, false, Run{Verdicts: "wrong holds\n"}, `no check with "right"`},
+		"no second half after":       {correction, true, Run{Verdicts: "wrong fails\n"}, `no check with "right"`},
+		"another failure":            {correction, true, Run{Code: 1, Verdicts: corrected}, "exit code 1"},
+		"a timeout":                  {correction, true, Run{Code: -1, Verdicts: corrected}, "exit code -1"},
+		"a missing program":          {correction, true, Run{Output: "jq: command not found", Verdicts: corrected}, "missing"},
+
+		"before a break":               {broken, false, Run{Verdicts: old}, ""},
+		"a break":                      {broken, true, Run{Verdicts: broke}, ""},
+		"a break of 6":                 {brokenInSix, true, Run{Verdicts: "right fails\n"}, ""},
+		"a break of 6 is not shown":    {brokenInSix, false, Run{Verdicts: "wrong holds\n"}, `no check with "right"`},
+		"a break that serves both":     {broken, true, Run{Verdicts: corrected}, "no break"},
+		"a break without a hole":       {broken, true, Run{Verdicts: "right fails\n"}, `no check with "wrong"`},
+		"a break that leaves the hole": {broken, true, Run{Verdicts: "wrong holds\nright fails\n"}, "still there"},
 	} {
-		err := Script{Corrects: x.corrects}.Judge(x.today, x.code, x.output)
-		require.Equal(t, x.passes, err == nil, "%s: %v", name, err)
+		if err := x.script.Judge(x.changed, x.run); x.problem == "" {
+			require.NoError(t, err, name)
+		} else {
+			require.ErrorContains(t, err, x.problem, name)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 )
 
 // Each line under "Changed" and each upgrade note names a script, which TestChangedBehaviour in cmd/node/e2e runs.
+// That of a correction or a break has both halves.
 func TestEachChangeHasAScript(t *testing.T) {
 	t.Parallel()
 	scripts, err := changes.Read(os.DirFS("../.."))

@@ -20,7 +20,8 @@ import (
 
 // TestChangedBehaviour runs the script of each line under "Changed" in the changelog, and of each upgrade note. The
 // release before the change shows that the script is one that a user could have. The last release and today's program
-// show that it still works. If its note corrects a wrong result, today's program must no longer give that.
+// show that it still works. If its note corrects a wrong result, today's program must no longer give that, and must
+// still give the right one. Only a break loses that too.
 func TestChangedBehaviour(t *testing.T) {
 	t.Parallel()
 	need.Programs(t, "bash", "ip", "curl", "openssl")
@@ -35,7 +36,7 @@ func TestChangedBehaviour(t *testing.T) {
 		text, err := os.ReadFile(filepath.Join(root, changes.Folder, name))
 		require.NoError(t, err)
 		releases := []string{script.Before, today}
-		if !script.Corrects && last != script.Before {
+		if script.Kind != changes.Correction && last != script.Before {
 			releases = append(releases, last)
 		}
 		for _, release := range releases {
@@ -50,26 +51,30 @@ func TestChangedBehaviour(t *testing.T) {
 						fetchImports(t, filepath.Join(files, pkg))
 					}
 				}
-				code, out := runChanged(t, string(text), "PROGRAM="+programOf(t, release), "SOURCES="+files)
-				require.NoError(t, script.Judge(release == today, code, out), "%s", out)
+				run := runChanged(t, string(text), "PROGRAM="+programOf(t, release), "SOURCES="+files)
+				require.NoError(t, script.Judge(release != script.Before, run), "%s%s", run.Output, run.Verdicts)
 			})
 		}
 	}
 }
 
-// Only a check that has run to its end, and is false, shows that a wrong result is gone.
+// Only a check that has run to its end, and is false, shows that a result is gone. The script goes on after it.
 func TestChangedBehaviourTellsAccidents(t *testing.T) {
 	t.Parallel()
 	need.Programs(t, "bash", "ip")
-	for script, want := range map[string]int{
-		"wrong [ 1 = 1 ]":                                     0,
-		"wrong [ 1 = 2 ]; true":                               changes.Corrected,
-		"false; wrong [ 1 = 2 ]":                              1,
-		"wrong no-such-program":                               127,
-		"wrong await eval 'SECONDS=$((SECONDS + 60)); false'": 124,
+	for script, want := range map[string]changes.Run{
+		"wrong [ 1 = 1 ]; right [ 1 = 1 ]":                    {Verdicts: "wrong holds\nright holds\n"},
+		"wrong [ 1 = 2 ]; right [ 1 = 1 ]":                    {Verdicts: "wrong fails\nright holds\n"},
+		"cd bin; (right false); wrong false":                  {Verdicts: "right fails\nwrong fails\n"},
+		"wrong [ 1 = 2 ]; false; right true":                  {Code: 1, Verdicts: "wrong fails\n"},
+		"false; wrong [ 1 = 2 ]":                              {Code: 1},
+		"wrong no-such-program":                               {Code: 127},
+		"right no-such-program || true":                       {Code: 127},
+		"wrong await eval 'SECONDS=$((SECONDS + 60)); false'": {Code: 124},
 	} {
-		code, out := runChanged(t, script, "PROGRAM=unused")
-		require.Equal(t, want, code, "%s", out)
+		run := runChanged(t, script, "PROGRAM=unused")
+		want.Output = run.Output
+		require.Equal(t, want, run, script)
 	}
 }
 
@@ -92,12 +97,15 @@ func sourcesOf(t *testing.T, release string) string {
 }
 
 // runChanged runs a script after the prelude. The exit code is -1 if it took too long.
-func runChanged(t *testing.T, script string, env ...string) (code int, output string) {
+func runChanged(t *testing.T, script string, env ...string) changes.Run {
 	prelude, err := os.ReadFile("testdata/changed.sh")
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	cmd, out := startAlone(ctx, t, t.TempDir(), string(prelude)+script, append(env, "LC_ALL=C")...)
+	dir := t.TempDir()
+	cmd, out := startAlone(ctx, t, dir, string(prelude)+script, append(env, "LC_ALL=C")...)
 	_ = cmd.Wait() // the exit code tells
-	return cmd.ProcessState.ExitCode(), out.String()
+	verdicts, err := os.ReadFile(filepath.Join(dir, ".verdicts"))
+	require.NoError(t, err, "%s", out)
+	return changes.Run{Code: cmd.ProcessState.ExitCode(), Output: out.String(), Verdicts: string(verdicts)}
 }

@@ -22,13 +22,21 @@ exits() {
   [ "$code" = "$1" ]
 }
 
-# wrong runs the check for the wrong result that an upgrade note corrects. Only the exit code 1 says that the result is
-# gone, and ends the script with changes.Corrected. Any other failure is an accident.
-wrong() {
+# wrong checks for the wrong result that an upgrade note corrects. right checks the result of the nearest user for whom
+# the old behaviour was right. Both record their verdict for changes.Judge, and let the script go on. Only the exit code
+# 1 says that a result is gone. Any other failure is an accident, and ends the script.
+wrong() { verdict wrong "$@"; }
+right() { verdict right "$@"; }
+VERDICTS=$PWD/.verdicts
+: >"$VERDICTS"
+verdict() {
   local code=0
-  "$@" || code=$?
-  [ $code != 1 ] || exit 222
-  return $code
+  "${@:2}" || code=$?
+  case $code in
+  0) echo "$1 holds" >>"$VERDICTS" ;;
+  1) echo "$1 fails" >>"$VERDICTS" ;;
+  *) exit $code ;;
+  esac
 }
 
 # dev starts an in-memory server with further flags, and waits until it leads.

@@ -27,5 +27,5 @@ func main() {
 END
 go build -C "$SOURCES" -trimpath -buildvcs=false -o "$PWD/program" "$PWD/main.go"
 accepted=$(./program)
-wrong [ "$accepted" != "false false" ]
-[ "$accepted" = "true true" ]
+[ "$accepted" = "true true" ] || [ "$accepted" = "false false" ]
+wrong [ "$accepted" = "true true" ]
