@@ -134,8 +134,12 @@ func TestOtherSpellings(t *testing.T) {
 		{`service "web" { policy = "write" }`, false, "Web", false},
 		{`service "db" { policy = "deny" }`, true, "Web", true},
 	} {
-		for _, kind := range []acl.Resource{acl.Service, acl.Node} {
-			a := acl.NewAuthorizer(c.open, parse(t, strings.ReplaceAll(c.rules, "service", string(kind))))
+		for _, kind := range []acl.Resource{acl.Service, acl.Node, acl.Session, acl.Query, acl.Intentions} {
+			rules := strings.ReplaceAll(c.rules, "service", string(kind))
+			if kind == acl.Intentions {
+				rules = strings.ReplaceAll(c.rules, "policy =", `policy = "read" intentions =`)
+			}
+			a := acl.NewAuthorizer(c.open, parse(t, rules))
 			require.Equal(t, c.want, a.Allows(acl.Need{Resource: kind, Access: acl.Write}, c.name), "%s: %s", c.rules, c.name)
 		}
 	}

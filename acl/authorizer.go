@@ -11,12 +11,19 @@ type Authorizer struct {
 	lengths map[Resource][]int // of the prefixes that have rules, the longest first
 	open    bool               // what no rule names is allowed
 	whole   map[Need]bool      // reads and writes that are allowed whatever the name
+	// caseless are the kinds whose names the catalog finds in any case of letters.
+	caseless []Resource
 }
+
+var (
+	caseless         = []Resource{Node, Service, Intentions, Session, Query}
+	caselessConcord6 = []Resource{Node, Service}
+)
 
 // NewAuthorizer makes one from the rules of a token's policies. open is the default policy, which decides where no rule
 // does.
 func NewAuthorizer(open bool, policies ...*Rules) *Authorizer {
-	a := &Authorizer{rules: Merge(policies...), lengths: map[Resource][]int{}, open: open}
+	a := &Authorizer{rules: Merge(policies...), lengths: map[Resource][]int{}, open: open, caseless: caseless}
 	for kind, n := range a.rules.named {
 		var lengths []int
 		for prefix := range n.prefix {
@@ -36,18 +43,22 @@ func NewAuthorizer(open bool, policies ...*Rules) *Authorizer {
 	return a
 }
 
+// AsInConcord6 returns an Authorizer that decides as the servers of concord.6 do, which may apply the same log.
+func (a *Authorizer) AsInConcord6() *Authorizer {
+	earlier := *a
+	earlier.caseless = caselessConcord6
+	return &earlier
+}
+
 // AllowsAll tells whether the token has a permission for all things of a kind, so that none need be looked at.
 func (a *Authorizer) AllowsAll(need Need) bool { return a.whole[need] }
 
 // AllowsAny tells whether the token has a permission for at least one thing of a kind.
 func (a *Authorizer) AllowsAny(need Need) bool {
-	kind, level := need.Resource, func(r Rule) Level { return r.Policy }
-	if slices.Contains(Scalars, kind) {
+	if slices.Contains(Scalars, need.Resource) {
 		return a.Allows(need, "")
 	}
-	if kind == Intentions {
-		kind, level = Service, Rule.forIntentions
-	}
+	kind, level := rulesFor(need.Resource)
 	n := a.rules.named[kind]
 	for _, rules := range []map[string]Rule{n.exact, n.prefix} {
 		for _, r := range rules {
@@ -84,26 +95,38 @@ func (a *Authorizer) Allows(need Need, name string) bool {
 		if name == "*" {
 			return a.allowsAllIntentions(need.Access)
 		}
-		return a.grants(a.rule(Service, name).forIntentions(), need.Access)
+		return a.grants(a.rule(Service, name).forIntentions(), need.Access) && !a.respelled(need, name)
 	case ACL: // the default policy never lets clients manage permissions
 		return a.rules.scalars[kind] != Unset && a.grants(a.rules.scalars[kind], need.Access)
 	case Keyring, Operator:
 		return a.grants(a.rules.scalars[kind], need.Access)
 	default:
-		return a.grants(a.rule(kind, name).Policy, need.Access) && (need.Access != Write || !a.respelled(kind, name))
+		return a.grants(a.rule(kind, name).Policy, need.Access) && !a.respelled(need, name)
 	}
 }
 
-// respelled tells whether a client may not write a node or a service under this name, because a rule closes it in small
-// letters. The catalog takes both names for the same. Only a rule that names more of it than that for the name counts.
-func (a *Authorizer) respelled(kind Resource, name string) bool {
-	small := strings.ToLower(name)
-	if small == name || kind != Node && kind != Service {
+// respelled tells whether a client may not write a record under this name, because a rule closes it in small letters.
+// The catalog takes both names for the same. Only a rule that names more of it than that for the name counts.
+func (a *Authorizer) respelled(need Need, name string) bool {
+	if need.Access != Write || !slices.Contains(a.caseless, need.Resource) {
 		return false
 	}
+	small := strings.ToLower(name)
+	if small == name {
+		return false
+	}
+	kind, level := rulesFor(need.Resource)
 	_, reach := a.find(kind, name)
 	closed, further := a.find(kind, small)
-	return further > reach && !a.grants(closed.Policy, Write)
+	return further > reach && !a.grants(level(closed), Write)
+}
+
+// rulesFor returns the kind of the rules that decide about a resource, and the part of such a rule that does.
+func rulesFor(resource Resource) (kind Resource, level func(Rule) Level) {
+	if resource == Intentions {
+		return Service, Rule.forIntentions
+	}
+	return resource, func(r Rule) Level { return r.Policy }
 }
 
 // grants tells whether a level includes an access. Write includes list, and list includes read.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"concord/acl"
+	"concord/catalog/level"
 	"concord/internal/field"
 )
 
@@ -62,7 +63,7 @@ func (q *Replay) permitted(r *reader, rights *Rights) bool {
 	if q.Command == nil {
 		return true
 	}
-	a := &applier{reader: *r}
+	a := &applier{reader: *r, format: level.Newest}
 	refused := (&Guarded{Client: *q.Client, Time: q.Time, Command: q.Command}).refuse(a)
 	r.fail(a.err)
 	return refused == nil || !refused.IsDenial()

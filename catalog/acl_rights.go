@@ -411,14 +411,19 @@ func (g *Guarded) refuse(a *applier) *Result {
 	if rights == nil || rights.endedAt(g.Time) {
 		return &Result{Err: ErrNoToken.Error(), Denied: true}
 	}
-	a.time = g.Time
+	if a.time = g.Time; a.format < SinceOwners {
+		earlier := *rights
+		earlier.may = rights.may.AsInConcord6()
+		rights = &earlier
+	}
 	if err := g.Command.permit(a, rights); err != nil {
 		var denied *Denied
-		return &Result{Err: err.Error(), Denied: errors.As(err, &denied)}
+		return &Result{Err: err.Error(), Denied: errors.As(err, &denied),
+			Powerless: a.format >= SinceOwners && !rights.writesAnything()}
 	}
 	a.by = rights
 	if txn, ok := g.Command.(*TxnWrite); ok {
-		if denied := failing(txn.Ops, a.permitOp); len(denied) > 0 {
+		if denied := a.permitOps(txn.Ops); len(denied) > 0 {
 			return &Result{Txn: &TxnAnswer{Errors: denied, Denied: true}}
 		}
 	}

@@ -1,9 +1,15 @@
 package catalog
 
-import "concord/acl"
+import (
+	"slices"
 
-// Trial finds out what a client would hear that may not do something: *Result, nil if it may. Only the leader asks
-// that, and itself alone. So a Trial is in no message.
+	"concord/acl"
+	"concord/catalog/level"
+)
+
+// Trial finds out what a client would hear that may not do something: *Result, nil if it may. It decides by the rules of
+// this release, whatever the format level of the data. Only the leader asks that, and itself alone. So a Trial is in no
+// message.
 type Trial struct{ Guarded }
 
 func (*Trial) topics() []Topic                   { return nil }
@@ -11,14 +17,26 @@ func (*Trial) effort() Effort                    { return Light }
 func (*Trial) redact(s *redactor, value any) any { return s.demand(value, acl.ACL, acl.Write, "") }
 
 func (t *Trial) run(r *reader) Answer {
-	a := &applier{reader: *r}
+	a := &applier{reader: *r, format: level.Newest}
 	refused := t.refuse(a)
-	if refused == nil {
-		refused = a.permitDeletedChecks(t.Command)
-	}
 	if refused == nil {
 		refused = a.permitCode(t.Command)
 	}
 	r.fail(a.err)
 	return Answer{Value: refused}
+}
+
+// NeedsOwners tells whether apply asks for fewer permissions for a command below the format level SinceOwners. The leader
+// must then run a Trial of the command.
+func NeedsOwners(cmd Command) bool {
+	switch c := cmd.(type) {
+	case *Register:
+		return len(c.checks()) > 0
+	case *TxnWrite:
+		return slices.ContainsFunc(c.Ops, func(op TxnOp) bool { return op.Check != nil })
+	case *WriteConfigEntry, *DeleteConfigEntry, *Undo, *CreateSession, *DestroySession, *WriteQuery, *DeleteQuery,
+		*UpdateCoordinates, *EndKeys:
+		return true
+	}
+	return false
 }

@@ -195,34 +195,6 @@ func homeOfEntry(kind string) Home {
 	return HomePrimary
 }
 
-func (w *WriteConfigEntry) permit(_ *applier, by *Rights) error {
-	if err := permitEntry(by, w.Entry.Kind, w.Entry.Name); err != nil {
-		return err
-	}
-	for _, service := range entry.Services(w.Entry.Entry()) {
-		if err := by.Need(acl.Service, acl.Read, service); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func permitEntry(by *Rights, kind, name string) error {
-	k, err := entry.Find(kind)
-	if err != nil {
-		return err
-	}
-	return by.Need(k.Write, acl.Write, entrySubject(k.Write, name))
-}
-
-// entrySubject is the name that a permission is about: that of the entry, unless the permission has none.
-func entrySubject(kind acl.Resource, name string) string {
-	if kind == acl.Service || kind == acl.Intentions {
-		return name
-	}
-	return ""
-}
-
 func (w *WriteConfigEntry) apply(a *applier) Result {
 	e := w.Entry
 	old := a.configEntry(e.Kind, e.Name)
@@ -318,10 +290,6 @@ func (d *DeleteConfigEntry) prepare() error {
 }
 
 func (d *DeleteConfigEntry) home() Home { return homeOfEntry(d.Kind) }
-
-func (d *DeleteConfigEntry) permit(_ *applier, by *Rights) error {
-	return permitEntry(by, d.Kind, d.Name)
-}
 
 func (d *DeleteConfigEntry) apply(a *applier) Result {
 	old := a.configEntry(d.Kind, d.Name)

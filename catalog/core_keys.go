@@ -92,6 +92,9 @@ func esc(name string) string {
 // fold returns name as a part of a key that ignores case.
 func fold(name string) string { return esc(strings.ToLower(name)) }
 
+// sameName tells whether two names have the same key. strings.EqualFold differs from that: it takes "ſ" for "s".
+func sameName(a, b string) bool { return a == b || fold(a) == fold(b) }
+
 // noService is the part that stands for the service of checks that have none.
 var noService = esc("")
 

@@ -83,6 +83,7 @@ var commands = numbered("command", []Command{
 	SinceUndo: new(Undo),
 
 	SinceReplacements: nil, // EndTokens.ExpiredBy and TendHistory.Limit
+	SinceOwners:       nil, // no field: it changes which commands are permitted
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -96,6 +97,9 @@ const SinceUndo = 59
 
 // SinceReplacements is known to the servers that look at both records when one replaces another.
 const SinceReplacements = 60
+
+// SinceOwners is known to the servers that ask for the permission of every record that a command changes.
+const SinceOwners = 61
 
 // SinceHistoryLimit is known to the servers that heed TendHistory.Limit.
 const SinceHistoryLimit = SinceReplacements

@@ -100,9 +100,17 @@ func (c *EndKeys) validate() error {
 	return nil
 }
 
-func (*EndKeys) prepare() error                      { return nil }
-func (*EndKeys) home() Home                          { return HomeHere }
-func (*EndKeys) permit(_ *applier, by *Rights) error { return by.Need(acl.Operator, acl.Write, "") }
+func (*EndKeys) prepare() error { return nil }
+func (*EndKeys) home() Home     { return HomeHere }
+
+// permit asks for the keys too, because apply cannot tell whether a TTL is over.
+func (c *EndKeys) permit(a *applier, by *Rights) error {
+	err := by.Need(acl.Operator, acl.Write, "")
+	for i := 0; err == nil && a.format >= SinceOwners && i < len(c.Keys); i++ {
+		err = by.Need(acl.Key, acl.Write, c.Keys[i].Key)
+	}
+	return err
+}
 
 func (c *EndKeys) apply(a *applier) Result {
 	for i := range c.Keys {

@@ -84,9 +84,9 @@ func (*UpdateCoordinates) prepare() error { return nil }
 
 func (*UpdateCoordinates) home() Home { return HomeHere }
 
-func (c *UpdateCoordinates) permit(_ *applier, by *Rights) error {
+func (c *UpdateCoordinates) permit(a *applier, by *Rights) error {
 	for i := range c.Updates {
-		if err := by.Need(acl.Node, acl.Write, c.Updates[i].Node); err != nil {
+		if err := a.permitOnNode(by, acl.Node, c.Updates[i].Node); err != nil {
 			return err
 		}
 	}

@@ -59,6 +59,7 @@ func pick[T any](t *rapid.T, from []T, what string) T { return rapid.SampledFrom
 
 // Generator has the methods of catalogtest.Generator that these tests use.
 type Generator interface {
+	Command(index uint64) Command
 	Core(index uint64) Command
 	ACL() Command
 	Login() Command

@@ -287,7 +287,7 @@ func (a *applier) writeCheck(node string, c *HealthCheck, s *NodeService) {
 
 // loseCheck ends the sessions that depend on a check.
 func (a *applier) loseCheck(node, check string) {
-	if a.sessionChecks == nil || hasCheck(a.sessionChecks, check) {
+	if a.sessionChecks == nil || a.hasCheck(a.sessionChecks, check) {
 		a.endSessions(node, check)
 	}
 }

@@ -99,55 +99,16 @@ func (c *Register) permit(a *applier, by *Rights) error {
 		}
 	}
 	for _, check := range checks {
-		if service != nil && check.ServiceID == service.ID {
-			continue
+		if service == nil || !sameName(check.ServiceID, service.ID) {
+			if err := a.permitOwner(by, c.Node, check); err != nil {
+				return err
+			}
 		}
-		if err := a.permitCheck(by, c.Node, check); err != nil {
+		if err := a.permitStoredCheck(by, c.Node, check.CheckID); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// permitNode tells why a client may not change the node with a name or an ID. The catalog knows a node by its ID, and
-// in any case of letters. Rules know it by the name that it has, so the client needs the permission for that as well.
-func (a *applier) permitNode(by *Rights, name, id string) error {
-	if err := by.Need(acl.Node, acl.Write, name); err != nil {
-		return err
-	}
-	for _, old := range []*Node{a.node(fold(name)), a.nodeByID(id)} {
-		if old != nil && old.Node != name && !by.Allows(acl.Node, acl.Write, old.Node) {
-			return &Denied{"Permission denied"} // its name may be a secret
-		}
-	}
-	return nil
-}
-
-// permitService tells why a client may not register an instance, or deregister it. If it replaces one of another
-// service, it needs the permission for that as well. A proxy gets the connections that are meant for its destination,
-// so its client needs the permission for both.
-func (a *applier) permitService(by *Rights, node string, s *NodeService) error {
-	if err := by.Need(acl.Service, acl.Write, s.Service); err != nil {
-		return err
-	}
-	if old, _ := a.service(fold(node), fold(s.ID)); old != nil && !by.Allows(acl.Service, acl.Write, old.Service) {
-		return &Denied{"Permission denied"} // what it replaces may be a secret
-	}
-	if to := s.destination(); to != "" {
-		return by.Need(acl.Service, acl.Write, to)
-	}
-	return nil
-}
-
-// permitCheck does the same for a check, which belongs to a service or to the node.
-func (a *applier) permitCheck(by *Rights, node string, check *HealthCheck) error {
-	if check.ServiceID == "" {
-		return a.permitNode(by, node, "")
-	}
-	if s := a.serviceOf(fold(node), check); s != nil {
-		return by.Need(acl.Service, acl.Write, s.Service)
-	}
-	return nil // such a check is refused
 }
 
 func (c *Register) apply(a *applier) Result {
@@ -235,7 +196,7 @@ func (a *applier) missingService(node string, registered *NodeService, check *He
 	if _, ok := a.get(key(tableNodeServices, node, fold(check.ServiceID))); ok {
 		return ""
 	}
-	return fmt.Sprintf("Unknown service ID '%s' for check ID '%s'", check.ServiceID, check.CheckID)
+	return (&unknownService{check}).Error()
 }
 
 // checks returns the checks in c, without nil ones.
@@ -299,7 +260,7 @@ func (c *Deregister) permit(a *applier, by *Rights) error {
 		if check == nil {
 			return fmt.Errorf("Unknown check ID '%s'", c.CheckID)
 		}
-		return a.permitCheck(by, c.Node, check)
+		return a.permitOwner(by, c.Node, check)
 	}
 	return denied
 }

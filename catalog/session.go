@@ -74,11 +74,13 @@ func (s *Session) checks() []string {
 	return all
 }
 
-// dependsOn tells whether a check is one of them.
-func (s *Session) dependsOn(check string) bool { return hasCheck(s.checks(), check) }
-
-func hasCheck(ids []string, check string) bool {
-	return slices.ContainsFunc(ids, func(id string) bool { return strings.EqualFold(id, check) })
+// hasCheck tells whether a check is among the IDs that sessions depend on.
+func (a *applier) hasCheck(ids []string, check string) bool {
+	same := sameName
+	if a.format < SinceOwners { // earlier releases also end the sessions of another check, whose ID only looks the same
+		same = strings.EqualFold
+	}
+	return slices.ContainsFunc(ids, func(id string) bool { return same(id, check) })
 }
 
 // CreateSession creates a session. Its ID must be new.
@@ -102,8 +104,8 @@ func (c *CreateSession) validate() error {
 
 func (*CreateSession) prepare() error { return nil }
 func (*CreateSession) home() Home     { return HomeHere }
-func (c *CreateSession) permit(_ *applier, by *Rights) error {
-	return by.Need(acl.Session, acl.Write, c.Session.Node)
+func (c *CreateSession) permit(a *applier, by *Rights) error {
+	return a.permitOnNode(by, acl.Session, c.Session.Node)
 }
 
 func (c *CreateSession) apply(a *applier) Result {
@@ -220,7 +222,7 @@ func (a *applier) endSessions(node string, checks ...string) {
 		checks = nil
 		for _, primary := range a.values(key(tableNodeSessions, node)) {
 			s := find[Session](&a.reader, primary)
-			if s != nil && slices.ContainsFunc(lost, func(id string) bool { return id == "" || s.dependsOn(id) }) {
+			if s != nil && slices.ContainsFunc(lost, func(id string) bool { return id == "" || a.hasCheck(s.checks(), id) }) {
 				checks = append(checks, a.endSession(s)...)
 			}
 		}

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"concord/acl"
@@ -17,7 +18,7 @@ func (*TxnWrite) permit(*applier, *Rights) error { return nil }
 
 func (q *TxnQuery) redact(s *redactor, value any) any {
 	a := &applier{reader: reader{view: emptyState{}}, by: s.Rights} // the query may have writes, which it has refused
-	if denied := failing(q.Ops, a.permitOp); len(denied) > 0 {
+	if denied := a.permitOps(q.Ops); len(denied) > 0 {
 		s.unread = true
 		return &TxnAnswer{Errors: denied}
 	}
@@ -39,8 +40,14 @@ func (s *redactor) result(r TxnResult) bool {
 	return s.readInstance(r.Check.Node, r.Check.ServiceName)
 }
 
-// permitOp tells why a client may not do an operation. One that only reads is always permitted.
-func (a *applier) permitOp(op *TxnOp) error {
+// permitOps returns the errors of the operations that a client may not do. The state before the transaction is enough
+// to decide that: a record that an operation finds is either stored, or written by an operation that was permitted.
+func (a *applier) permitOps(ops []TxnOp) []TxnError {
+	return failing(ops, func(op *TxnOp) error { return a.permitOp(op, ops) })
+}
+
+// permitOp tells why a client may not do one of the operations. An operation that only reads is always permitted.
+func (a *applier) permitOp(op *TxnOp, ops []TxnOp) error {
 	by := a.by
 	switch {
 	case by == nil:
@@ -55,10 +62,42 @@ func (a *applier) permitOp(op *TxnOp) error {
 		s, _ := normalized(&Register{Node: op.ServiceNode, Service: op.Service})
 		return a.permitService(by, op.ServiceNode, s)
 	}
-	if s, _ := a.service(fold(op.Check.Node), fold(op.Check.ServiceID)); s == nil && op.Check.ServiceID != "" {
-		return nil // such a check is refused
+	_, checks := normalized(&Register{Node: op.Check.Node, Check: op.Check})
+	err := a.permitOwner(by, op.Check.Node, checks[0])
+	if _, unknown := errors.AsType[*unknownService](err); unknown {
+		err = a.permitWithoutInstance(op, ops)
 	}
-	return a.permitCheck(by, op.Check.Node, op.Check)
+	if err != nil {
+		return err
+	}
+	return a.permitStoredCheck(by, op.Check.Node, checks[0].CheckID)
+}
+
+// permitWithoutInstance is permitOwner for the operation on a check whose ServiceID names no stored instance.
+func (a *applier) permitWithoutInstance(op *TxnOp, ops []TxnOp) error {
+	node := op.Check.Node
+	isNode := func(o *TxnOp) bool { return o.Node != nil && sameName(o.Node.Node, node) }
+	isInstance := func(o *TxnOp) bool {
+		return o.Service != nil && sameName(o.ServiceNode, node) &&
+			sameName(cmp.Or(o.Service.ID, o.Service.Service), op.Check.ServiceID)
+	}
+	sets := func(is func(*TxnOp) bool) bool {
+		return slices.ContainsFunc(ops, func(o TxnOp) bool { return (o.Verb == TxnSet || o.Verb == TxnCAS) && is(&o) })
+	}
+	switch {
+	case op.Verb == TxnDelete || op.Verb == TxnDeleteCAS:
+		// A deletion stores no owner. But the check may be created between a Trial and its apply by the rules of
+		// concord.6, so a client that could own no check is refused even while there is none.
+		if a.by.Allows(acl.Node, acl.Write, node) {
+			return nil
+		}
+		return a.by.NeedAny(acl.Service, acl.Write)
+	case sets(isInstance):
+		return nil // that operation needs the permission for the service
+	case a.node(fold(node)) == nil && !sets(isNode):
+		return errors.New(missingNode)
+	}
+	return errors.New(missingService)
 }
 
 func (op *TxnOp) permitKey(by *Rights) error {
@@ -71,40 +110,4 @@ func (op *TxnOp) permitKey(by *Rights) error {
 		return (&KVWrite{Op: KVDeleteTree, Key: op.KV.Key}).permit(nil, by)
 	}
 	return by.Need(acl.Key, acl.Write, op.KV.Key)
-}
-
-func (op *TxnOp) deletesCheck() bool {
-	return op.Check != nil && (op.Verb == TxnDelete || op.Verb == TxnDeleteCAS)
-}
-
-// DeletesCheck tells whether a command is a transaction that deletes a check.
-func DeletesCheck(c Command) bool {
-	txn, ok := c.(*TxnWrite)
-	return ok && slices.ContainsFunc(txn.Ops, func(op TxnOp) bool { return op.deletesCheck() })
-}
-
-// permitDeletedChecks is the result of a transaction that deletes a check without the permission of the check's stored
-// owner; nil: it may. The leader asks before the log, because servers of earlier releases apply it without asking.
-func (a *applier) permitDeletedChecks(c Command) *Result {
-	if !DeletesCheck(c) {
-		return nil
-	}
-	denied := failing(c.(*TxnWrite).Ops, func(op *TxnOp) error {
-		if !op.deletesCheck() || a.permitNode(a.by, op.Check.Node, "") == nil {
-			return nil
-		}
-		// The check may be created before the transaction is applied, so its absence permits nothing.
-		if err := a.by.NeedAny(acl.Service, acl.Write); err != nil {
-			return err
-		}
-		old, _ := a.check(fold(op.Check.Node), fold(cmp.Or(op.Check.CheckID, op.Check.Name)))
-		if old != nil && (old.ServiceID == "" || !a.by.Allows(acl.Service, acl.Write, old.ServiceName)) {
-			return errDenied // its owner may be a secret
-		}
-		return nil
-	})
-	if len(denied) == 0 {
-		return nil
-	}
-	return &Result{Txn: &TxnAnswer{Errors: denied, Denied: true}}
 }

@@ -129,3 +129,25 @@ func (n *Node) datacenterMaps() []catalog.DatacenterMap {
 	}
 	return out
 }
+
+// addCoordinate takes a coordinate into the leader's next batch. That batch has no client, so the leader asks here for the
+// permission that the command would need, which depends on the stored name of the node.
+func (l leadership) addCoordinate(c *call, u *catalog.Coordinate) {
+	add := func(l leadership) { l.n.calls.Respond(c, l.led.Coordinates.Add(l.forDuty(), u)) }
+	client := l.n.Client(c.Req)
+	if client == nil || u == nil {
+		add(l)
+		return
+	}
+	q := &catalog.Trial{Guarded: catalog.Guarded{Client: *client, Time: l.n.wallTime(),
+		Command: &catalog.UpdateCoordinates{Updates: []catalog.Coordinate{*u}}}}
+	l.reads.own(nil, q, func(t *ReadTask) {
+		if t.Response.Code != wire.OK {
+			l.n.calls.Respond(c, t.Response)
+		} else if denial := t.Response.Answer.Value.(*catalog.Result); denial != nil {
+			l.n.calls.Respond(c, outcome(denial))
+		} else {
+			l.goOn(c, add)
+		}
+	})
+}

@@ -32,12 +32,12 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		reply[*wire.Datacenters](atAnyServer, free, func(s *server) *wire.Reply {
 			return &wire.Reply{Datacenters: s.n.Datacenters()}
 		}),
-		lead(writesCoordinate, func(l leadership, c *call, p *wire.CoordinateUpdate) {
+		lead(reportsSync, func(l leadership, c *call, p *wire.CoordinateUpdate) {
 			if p.Synced.Node != "" {
 				l.n.calls.Respond(c, l.led.Reconciler.OnSynced(p.Synced))
 				return
 			}
-			l.n.calls.Respond(c, l.led.Coordinates.Add(l.forDuty(), p.Coordinate))
+			l.addCoordinate(c, p.Coordinate)
 		}),
 		reply[*wire.CoordinateDatacenters](atAnyServer, free, func(s *server) *wire.Reply {
 			return &wire.Reply{Maps: s.n.datacenterMaps()}
@@ -83,9 +83,10 @@ type procedure struct {
 	reply func(*server) *wire.Reply
 }
 
-func writesCoordinate(p wire.Procedure) demand {
-	if u := p.(*wire.CoordinateUpdate); u.Coordinate != nil || u.Node() != "" {
-		return demand{acl.Node, acl.Write, u.Node()}
+// reportsSync is the demand of an agent's report that it has synced. addCoordinate checks the permission for a coordinate.
+func reportsSync(p wire.Procedure) demand {
+	if node := p.(*wire.CoordinateUpdate).Synced.Node; node != "" {
+		return demand{acl.Node, acl.Write, node}
 	}
 	return demand{}
 }

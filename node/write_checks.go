@@ -79,12 +79,20 @@ func (p *proposals) valid(w *write) decision {
 const longCommand = 4 << 10
 
 // permitted checks the client's permission for a command that is long, that no rate limit bounds, that would prevent a
-// downgrade, or for which needsEarlyDenial says so. The servers check all permissions when they apply the entry.
+// downgrade, or for which needsEarlyDenial or appliesLeniently says so. The servers check the permissions again when they
+// apply the entry.
 func (p *proposals) permitted(w *write) decision {
 	n, text := p.s.n, w.Req.Command
 	client := n.Client(w.Req)
-	if client == nil || wire.IsRestore(text) ||
-		len(text) < longCommand && !w.Req.Exempt && wire.CommandKind(text) <= level.Oldest && !needsEarlyDenial(w.call) {
+	if client == nil || wire.IsRestore(text) {
+		return pass()
+	}
+	switch {
+	case p.appliesLeniently(text):
+		if !p.s.dedup.ready() { // the state may lack the record, or the token
+			return retry()
+		}
+	case len(text) < longCommand && !w.Req.Exempt && wire.CommandKind(text) <= level.Oldest && !needsEarlyDenial(w.call):
 		return pass()
 	}
 	cmd, err := wire.DecodeCommand(text)
@@ -100,16 +108,25 @@ func (p *proposals) permitted(w *write) decision {
 	})
 }
 
-// needsEarlyDenial tells whether a command brings code into proxies, deletes a check in a transaction, or is a
-// transaction with an idempotency key. If the last were denied in the log, followers of an earlier release would give
-// it the room of keys.
+// appliesLeniently tells whether the servers would apply a command without the permission of each record that it
+// changes. They do so until the upgrade is finished, because servers of concord.6 must reach the same state.
+func (p *proposals) appliesLeniently(command []byte) bool {
+	if p.s.levels.Committed() >= catalog.SinceOwners || wire.IsKVWrite(command) {
+		return false
+	}
+	cmd, err := wire.DecodeCommand(command)
+	return err == nil && catalog.NeedsOwners(cmd)
+}
+
+// needsEarlyDenial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If
+// such a transaction were denied in the log, followers of an earlier release would give it the room of keys.
 func needsEarlyDenial(c *call) bool {
 	if wire.IsKVWrite(c.Req.Command) { // most commands are
 		return false
 	}
 	cmd, err := wire.DecodeCommand(c.Req.Command)
 	_, txn := cmd.(*catalog.TxnWrite)
-	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd) || catalog.DeletesCheck(cmd))
+	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd))
 }
 
 // stillWanted drops a write whose client has left, and a command of the leader whose client's procedure has expired.

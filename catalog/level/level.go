@@ -5,7 +5,10 @@
 // that adds no number has the level of the one before it, and an upgrade between the two has nothing to finish.
 package level
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // The format levels of the releases.
 const (
@@ -14,11 +17,12 @@ const (
 	Concord3 = 57
 	Concord4 = 59
 	Concord5 = 60
+	Concord7 = 61
 
 	// Oldest is that of the oldest release whose agents can be in a cluster with ours. An unknown release counts as it.
 	Oldest = Concord1
 	// Newest is that of this release.
-	Newest = Concord5
+	Newest = Concord7
 )
 
 // Release is what a release can read.
@@ -41,7 +45,7 @@ var releases = []Release{
 	{Name: "concord.4", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.5", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.6", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
-	{Name: "concord.7", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
+	{Name: "concord.7", Level: Concord7, Query: 60, Answer: 48, Procedure: 33},
 }
 
 func span(first, last byte) (all []byte) {
@@ -100,6 +104,17 @@ func Named(name string) uint8 {
 		}
 	}
 	return 0
+}
+
+// WithFormatOf names a release and the other releases that have its level, as in "concord.5 or concord.6".
+func WithFormatOf(name string) string {
+	names := []string{name}
+	for _, r := range releases {
+		if r.Level == Named(name) && r.Name != name {
+			names = append(names, r.Name)
+		}
+	}
+	return strings.Join(names, " or ")
 }
 
 // Before tells whether both names are those of releases, and the first is the earlier one.

@@ -218,7 +218,7 @@ var permissions = []Mutant{
 	{Name: "logout-without-effect", What: "a token can be used after its client has logged out", File: "catalog/acl_login.go",
 		Old: "	a.deleteToken(t)\n", New: ""},
 	{Name: "permission-skipped-in-txn", What: "a transaction does what the client may not do", File: "catalog/acl_rights.go",
-		Old: "if denied := failing(txn.Ops, a.permitOp); len(denied) > 0 {", New: "if denied := failing(txn.Ops, a.permitOp); len(denied) > 99 {"},
+		Old: "if denied := a.permitOps(txn.Ops); len(denied) > 0 {", New: "if denied := a.permitOps(txn.Ops); len(denied) > 99 {"},
 	{Name: "rights-outlive-policy", What: "servers remember what a token may do when a policy has changed", File: "catalog/core_index.go",
 		Old: "		a.known.rights = nil\n", New: ""},
 	{Name: "answer-of-another-token", What: "clients that wait for the same thing get the same answer", File: "node/read_watch.go",

@@ -87,18 +87,18 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 		note := a.finding("upgrade-unfinished")
 		require.Equal(w, doctor.Note, note.Severity)
 		require.Contains(w, note.What, "rolled back to concord.3")
-		require.Equal(w, "Finished the upgrade: dc1 now has the data format of concord.5.\n"+
+		require.Equal(w, "Finished the upgrade: dc1 now has the data format of concord.7.\n"+
 			"Its servers can no longer be rolled back to concord.3.\n"+
 			"These client agents still run an earlier release, and keep working: c1.\n", a.finishAsTold(note.Remedy))
 		require.Contains(w, a.finishAsTold(note.Remedy), "Nothing to finish")
 		require.Nil(w, a.finding("upgrade-unfinished"))
-		a.awaitUpgradeStatus(`Rollback: +not possible, except to concord.5, .*\nNext step: +upgrade c1 to concord.7`)
+		a.awaitUpgradeStatus(`Rollback: +not possible\nNext step: +upgrade c1 to concord.7`)
 
 		c.upgradeTo(level.Newest, c.Clients...)
 		a.awaitUpgradeStatus(`Next step: +none`)
 		require.Nil(w, a.finding("versions-mixed"))
 
 		each(order[1:], (*Agent).Stop)
-		a.awaitUpgradeStatus(`Data format: +concord.5\n(?s).*not from the leader`)
+		a.awaitUpgradeStatus(`Data format: +concord.7\n(?s).*not from the leader`)
 	})
 }

@@ -107,7 +107,7 @@ func releaseOf(a endpoint.AgentRelease) string {
 }
 
 func (c *call) upgradeSummary(u *endpoint.Upgrade) [][]string {
-	rollback, finish := "possible, to "+u.RollbackTo, "'"+c.commandLine("operator upgrade finish")+"'"
+	rollback, finish := "possible, to "+level.WithFormatOf(u.RollbackTo), "'"+c.commandLine("operator upgrade finish")+"'"
 	if u.RollbackTo == "" {
 		rollback = "not possible"
 		if level.Before(u.Format, u.Target) {
@@ -190,7 +190,7 @@ func finishUpgrade(c *call) error {
 		say("Nothing to finish: %s already has the data format of %s.", u.Datacenter, u.Format)
 	} else {
 		say("Finished the upgrade: %s now has the data format of %s.", u.Datacenter, u.Format)
-		say("Its servers can no longer be rolled back to %s.", cmp.Or(u.FormerFormat, "an earlier release"))
+		say("Its servers can no longer be rolled back to %s.", cmp.Or(level.WithFormatOf(u.FormerFormat), "an earlier release"))
 	}
 	if old := olderThan(u.Target, u.Clients); len(old) > 0 {
 		say("These client agents still run an earlier release, and keep working: %s.", agentNames(old))

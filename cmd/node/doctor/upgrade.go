@@ -75,7 +75,7 @@ func unfinished(u *endpoint.Upgrade) []string {
 		return nil
 	}
 	what := fmt.Sprintf("The upgrade of %s to %s is not finished: its servers can still be rolled back to %s.",
-		u.Datacenter, u.Target, u.RollbackTo)
+		u.Datacenter, u.Target, level.WithFormatOf(u.RollbackTo))
 	if u.Phase == endpoint.PhaseUpgrading {
 		what += " Some of them are not upgraded yet."
 	}

@@ -251,27 +251,70 @@ func TestUpgradeFromConcord4(t *testing.T) {
 	require.Equal(t, "again", string(c.Client.Must("GET", "/v1/kv/back?raw", nil)))
 }
 
-// TestUpgradeWithinAFormat follows the status from concord.6, whose data format this release still has.
-func TestUpgradeWithinAFormat(t *testing.T) {
+// TestUpgradeFromConcord6 follows the status through an upgrade, a rollback, and an upgrade that is finished. At each step a
+// client without a token tries to delete a check, which concord.6 allows. All servers must agree on the outcome.
+func TestUpgradeFromConcord6(t *testing.T) {
 	t.Parallel()
-	c := testcluster.StartClusterOf(t, programOf(t, concord6), nil)
-	first := c.Servers[0]
-	upgrade := func(want string, agents ...*testcluster.Agent) {
+	c := testcluster.StartClusterOf(t, programOf(t, concord6), guarded())
+	awaitVoters(t, c)
+	old, upgraded := c.Leader(c.Servers...)
+	checks := 0
+	deleteWithoutToken := func(succeeds bool) {
+		t.Helper()
+		checks++
+		id := fmt.Sprint("check-", checks)
+		c.Client.Must("PUT", "/v1/catalog/register", `{"Node":"db","Address":"192.0.2.1","Check":{"CheckID":"`+id+`"}}`)
+		status, _, out, err := c.Client.As("anonymous").Try("PUT", "/v1/txn",
+			`[{"Check":{"Verb":"delete","Check":{"Node":"db","CheckID":"`+id+`","ServiceID":"absent"}}}]`)
+		require.NoError(t, err)
+		require.Equal(t, map[bool]int{true: 200, false: 409}[succeeds], status, "%s", out)
+		require.Equal(t, !succeeds, strings.Contains(string(out), "Permission denied"), "%s", out)
+
+		c.Client.Must("PUT", "/v1/catalog/register", `{"Node":"db","SkipNodeUpdate":true,"Check":{"CheckID":"after-`+id+`"}}`)
+		want := string(c.Client.Must("GET", "/v1/health/node/db?consistent", nil))
+		require.Equal(t, !succeeds, strings.Contains(want, `"`+id+`"`))
+		for _, p := range c.Servers {
+			awaitText(t, p, "/v1/health/node/db?stale", want)
+		}
+	}
+	upgrade := func(phase string, agents ...*testcluster.Agent) {
+		t.Helper()
 		for _, p := range agents {
 			restartAs(programOf(t, today), syscall.SIGINT, p)
+			awaitVoters(t, c)
 		}
-		awaitText(t, first, "/v1/operator/upgrade",
-			`"Phase":"`+want+`","Format":"concord.5","Target":"concord.7","RollbackTo":"","FromLeader":true`)
+		awaitText(t, upgraded, "/v1/operator/upgrade",
+			`"Phase":"`+phase+`","Format":"concord.5","Target":"concord.7","RollbackTo":"concord.5"`)
 	}
-	awaitVoters(t, c)
-	upgrade("upgrading", first)
-	require.Regexp(t, `except to concord.5.*\nNext step: +upgrade \S+, \S+ to concord.7\n`,
-		mustRun(t, first, "operator", "upgrade", "status"))
-	upgrade("finished", c.Servers[1:]...)
-	report, _ := first.Run("doctor")
-	require.NotContains(t, report, "upgrade finish")
-	require.Regexp(t, `Nothing to finish.*\n.*still run an earlier release.*`+c.Client.Name,
-		mustRun(t, first, "operator", "upgrade", "finish"))
-	restartAs(programOf(t, concord6), syscall.SIGINT, c.Servers...)
-	first.Must("PUT", "/v1/kv/back", "again")
+
+	upgrade("upgrading", upgraded)
+	require.Regexp(t, `possible, to concord.5 or concord.6\nNext step: +upgrade \S+, \S+ to concord.7, and then run`,
+		mustRun(t, upgraded, "operator", "upgrade", "status"))
+	lead(t, c, old)
+	deleteWithoutToken(true)
+	lead(t, c, upgraded)
+	deleteWithoutToken(false)
+
+	upgrade("ready", slices.DeleteFunc(slices.Clone(c.Servers), func(p *testcluster.Agent) bool { return p == upgraded })...)
+	deleteWithoutToken(false)
+	restartAs(programOf(t, concord6), syscall.SIGKILL, c.Servers...) // they replay their logs
+	deleteWithoutToken(true)
+	restartAs(programOf(t, today), syscall.SIGKILL, c.Servers...)
+	upgrade("ready")
+	deleteWithoutToken(false)
+	require.Contains(t, mustRun(t, upgraded, "operator", "upgrade", "finish"), "rolled back to concord.5 or concord.6")
+	deleteWithoutToken(false)
+}
+
+// lead makes a server the leader.
+func lead(t *testing.T, c *testcluster.Cluster, next *testcluster.Agent) {
+	t.Helper()
+	id := idOf(t, next)
+	testcluster.Eventually(t, next.Name+" leads", func() string {
+		if leader, _ := c.Leader(c.Servers...); leader == next {
+			return ""
+		}
+		_, _, out, err := next.Try("POST", "/v1/operator/raft/transfer-leader?id="+id, nil)
+		return fmt.Sprintf("the transfer has ended with %s %v", out, err)
+	})
 }
