@@ -13,7 +13,14 @@ api catalog/register -X PUT -d '{"Node": "far", "Address": "127.0.0.9", "Service
 echo 'check { name = "filed", alias_node = "far", alias_service = "db" }' >filed.hcl
 concord reload
 await eval 'api agent/checks | grep private'
+root=$CONSUL_HTTP_TOKEN
 CONSUL_HTTP_TOKEN=$web
 api agent/service/register -X PUT -d '{"Name": "web", "Check": {"AliasNode": "far", "AliasService": "db"}}'
 await eval 'api agent/checks >checks && grep -E "private|could not be found" checks'
 wrong grep private checks
+
+# The status of db was right for web. To keep it, the token needs to read db.
+right grep '"Status": *"warning"' checks
+concord acl policy update -token="$root" -name=web -rules='service_prefix "web" { policy = "write" }
+  service "db" { policy = "read" } node "far" { policy = "read" }'
+await eval 'api agent/checks | tr -d " \n" | grep "service:web.*\"Status\":\"warning\""'

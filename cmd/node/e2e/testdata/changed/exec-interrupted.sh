@@ -1,10 +1,15 @@
-# The sender is interrupted while the command runs.
+# An operator interrupts the sender to end the command. With a time limit of its own, the command still ends.
 dev -hcl='disable_remote_exec = false'
 await concord lock job true
-concord exec -wait=2s 'flock busy sh -c "touch begun; sleep 8; touch finished"' &
-sender=$!
-await test -e begun
-kill $sender
-exits 1 wait $sender
-flock busy true
-wrong [ ! -e finished ]
+interrupt() {
+  rm -f begun finished
+  concord exec -wait=2s "flock busy $1 sh -c 'touch begun; sleep 8; touch finished'" &
+  await test -e begun
+  kill $!
+  exits 1 wait $!
+  flock busy true
+}
+interrupt env
+right [ ! -e finished ]
+interrupt 'timeout 4'
+[ ! -e finished ]

@@ -13,3 +13,12 @@ echo 'acl { tokens { default = "anonymous" } }' >default.hcl
 concord reload
 status=$(curl -sS -o /dev/null -w '%{http_code}' http://127.0.0.1:8500/v1/kv/secret)
 wrong [ "$status" = 200 ]
+
+# Another moves the token from the file to the API, in the only order without a gap. Now the reload has to come first.
+concord acl set-agent-token default "$CONSUL_HTTP_TOKEN"
+rm default.hcl
+concord reload
+status=$(curl -sS -o /dev/null -w '%{http_code}' http://127.0.0.1:8500/v1/kv/secret)
+right [ "$status" = 200 ]
+concord acl set-agent-token default "$CONSUL_HTTP_TOKEN"
+curl -fsS http://127.0.0.1:8500/v1/kv/secret
