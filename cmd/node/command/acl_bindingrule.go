@@ -198,6 +198,7 @@ func updateBindingRule(fs *flag.FlagSet) func(*call) error {
 		if err != nil {
 			return err
 		}
+		former := b.Selector
 		if *alone {
 			if f.name == "" {
 				return unset("Missing required '-bind-name' flag")
@@ -213,6 +214,10 @@ func updateBindingRule(fs *flag.FlagSet) func(*call) error {
 		if variables != nil || b.BindType != catalog.BindTemplate {
 			b.BindVars = variables
 		}
-		return bindingRules.update(c, &f.output, b.ID, b)
+		if err = bindingRules.update(c, &f.output, b.ID, b); err == nil && former != "" && b.Selector == "" {
+			c.ui.Warn("Warning: the selector was erased, so this rule now matches every login. To undo that, " +
+				"update the rule with -selector set to its former value: " + line(former))
+		}
+		return err
 	}
 }
