@@ -54,6 +54,16 @@ func (h dutyHost) ReplicationToken() string { return h.s.n.local.Tokens().Replic
 func (h dutyHost) KnownToAll() uint8        { return h.s.levels.Level() }
 func (h dutyHost) ForgetRefusals()          { clear(h.s.lookups.refusals) }
 
+func (h dutyHost) OtherReplicatesTokens() bool {
+	n := h.s.n
+	for _, v := range h.s.config.Servers {
+		if m, _ := n.lan.Member(n.roster.server(string(v.ID)).Name); v.ID != n.cfg.Raft.ID && m.Tags[tagTokens] != "" {
+			return true
+		}
+	}
+	return false
+}
+
 func (h dutyHost) ReadApplied(q catalog.Query, done func(*wire.Response)) {
 	h.s.reads.own(nil, q, func(t *ReadTask) { done(t.Response) })
 }

@@ -289,6 +289,57 @@ func TestFormerReplicasFollowTheirTokens(t *testing.T) {
 	}
 }
 
+// With down_policy deny, only a secondary in which no server replicates tokens gives its replicas up.
+func TestReplicasOutlastASilentPrimary(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		replication string
+		replicating int // servers
+	}{
+		"no token": {"", 3}, "a wrong token": {numberedID(999), 3}, "a valid token": {loginRoot, 3},
+		"one server replicates": {loginRoot, 1}, "no server replicates": {loginRoot, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := newAbroad(t, func(c *ACLConfig) { c.CopyTokens, c.GuestTTL, c.EndGuests = true, MinGuestTTL, true })
+			_, secret := a.make(a.home, 1, false)
+			a.join()
+			restart := func(h *host) {
+				h.crash()
+				h.cfg.ACL.CopyTokens = slices.Index(a.here, h) < x.replicating
+				h.reboot()
+				h.replicateWith(x.replication)
+				h.Join([]netip.AddrPort{a.here[0].cfg.LAN.Swim.Addr, a.here[1].cfg.LAN.Swim.Addr}, func(swim.JoinResult) {})
+				h.Drain()
+				a.until("a leader", func() bool { return a.boss() != nil })
+			}
+			for _, h := range a.here {
+				restart(h)
+			}
+			require.NoError(t, a.boss().JoinWAN([]netip.AddrPort{a.home.cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
+			a.boss().Drain()
+			a.pass(5 * MinGuestTTL) // The primary rejects a wrong token.
+			a.home.crash()
+			works := func() {
+				t.Helper()
+				a.pass(5 * MinGuestTTL)
+				for _, h := range a.here {
+					require.Equal(t, x.replicating > 0, writesAs(h, secret) == "OK", h.cfg.Name)
+				}
+			}
+			for led := map[*host]bool{}; len(led) < 2; restart(a.boss()) { // So one leads that does not replicate.
+				works()
+				led[a.boss()] = true
+			}
+			for _, h := range a.here {
+				h.cfg.ACL.Primary = "dc2"
+				restart(h)
+			}
+			works()
+		})
+	}
+}
+
 // A secondary that has saved no primary, as after a restore, tells an empty one by the age of its ACLs.
 func TestYoungerPrimaryEndsNoTokenUntilTheLossIsAccepted(t *testing.T) {
 	t.Parallel()

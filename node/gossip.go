@@ -41,12 +41,13 @@ const (
 	tagGRPCTLS    = "grpc_tls_port"
 	tagLost       = "lost" // the cluster whose data a client agent misses
 	tagRanges     = "vip"
+	tagTokens     = "tokens" // set if a server of a secondary datacenter is configured to replicate tokens
 	roleServer    = "consul"
 	roleClient    = "node"
 )
 
 // InternalTags are those that Consul's members lack, and that its clients are not shown.
-var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagLost}
+var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagLost, tagTokens}
 
 // tags describes the node to the others.
 func (c Config) tags() map[string]string {
@@ -67,6 +68,9 @@ func (c Config) tags() map[string]string {
 	t[TagLevel] = strconv.Itoa(int(c.Level))
 	if ranges := rangesTag(c.VirtualRanges); ranges != "" {
 		t[tagRanges] = ranges
+	}
+	if c.copiesACLs() && c.ACL.CopyTokens {
+		t[tagTokens] = "1"
 	}
 	if c.hasWAN() {
 		t[tagWANPort] = strconv.Itoa(int(c.WAN.Swim.Addr.Port()))

@@ -38,9 +38,10 @@ type fake struct {
 	asked       [][]swim.Member // of the foreign pool
 	otherVoters bool
 
-	token          string // for replication
-	knownToAll     uint8
-	forgotRefusals bool
+	token           string // for replication
+	knownToAll      uint8
+	otherReplicates bool
+	forgotRefusals  bool
 
 	gossiped              clusterid.ID // as the primary datacenter
 	replaces              []clusterid.ID
@@ -99,6 +100,7 @@ func (f *fake) ReconcileServers()                                   {}
 func (f *fake) SoleVoter() bool                                     { return !f.otherVoters }
 func (f *fake) ReplicationToken() string                            { return f.token }
 func (f *fake) KnownToAll() uint8                                   { return f.knownToAll }
+func (f *fake) OtherReplicatesTokens() bool                         { return f.otherReplicates }
 func (f *fake) ForgetRefusals()                                     { f.forgotRefusals = true }
 
 func (f *fake) Member(name string) (swim.Member, bool) {

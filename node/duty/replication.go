@@ -17,6 +17,8 @@ type Secondary interface {
 	ReadApplied(q catalog.Query, done func(*wire.Response))
 	// ForgetRefusals makes the server look up the tokens again that it has just refused.
 	ForgetRefusals()
+	// OtherReplicatesTokens tells whether another server of this datacenter is known to have Config.ReplicatesTokens.
+	OtherReplicatesTokens() bool
 }
 
 // replica replicates records of the primary datacenter. It begins with a full comparison, and then waits for changes

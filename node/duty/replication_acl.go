@@ -14,8 +14,6 @@ import (
 type ACLReplica struct {
 	replica
 	rng *prng.Rand
-	// beganWithoutToken tells that this leader had no replication token when it was elected.
-	beganWithoutToken bool
 }
 
 func newACLReplica(b base, s *Set, h Host) *ACLReplica {
@@ -28,13 +26,6 @@ func newACLReplica(b base, s *Set, h Host) *ACLReplica {
 func (r *ACLReplica) Lead(Leadership) {
 	r.begin(r.cfg.ReplicatesACLs)
 	r.denied = r.lacksToken()
-	r.beganWithoutToken = r.denied
-}
-
-// regainedToken reports that this leader replicates tokens, and got its replication token only after its election. It
-// counts as locked out until the primary responds, but its replicas must outlast an outage like any others.
-func (r *ACLReplica) regainedToken() bool {
-	return r.cfg.ReplicatesTokens && r.beganWithoutToken && !r.lacksToken() && r.status.Succeeded == 0
 }
 
 func (r *ACLReplica) lacksToken() bool {

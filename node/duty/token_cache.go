@@ -223,16 +223,18 @@ func (c *TokenCache) denyAt() time.Duration {
 // denyIfDown deletes the tokens of a list once denyAt has come, and returns the rest. Their next use causes a
 // new lookup. The anonymous token cannot be deleted, so it loses its permissions. It keeps them if the default policy
 // is to allow, because its rules may forbid something. Replicas of a primary that has lost its data stay, because no
-// lookup could bring them back.
+// lookup could bring them back. So do all replicas while any server is configured to replicate tokens: they exist to
+// outlast the primary.
 func (c *TokenCache) denyIfDown(l Leadership, list []*catalog.Token) (rest []*catalog.Token) {
 	if l.Now() < c.denyAt() {
 		return list
 	}
 	var gone []string
+	replicates := c.cfg.ReplicatesTokens || c.secondary.OtherReplicatesTokens()
 	for _, t := range list {
 		switch {
 		case t.AccessorID == catalog.AnonymousID && (!t.IsGuest() || c.cfg.DefaultAllow),
-			isReplica(t) && (c.primary.kept().Keeps(t.RaftIndex) || c.replica.regainedToken()):
+			isReplica(t) && (replicates || c.primary.kept().Keeps(t.RaftIndex)):
 			rest = append(rest, t)
 		case t.AccessorID == catalog.AnonymousID:
 			c.write(l, new(AnonymousToken(l.Wall())), ignore)

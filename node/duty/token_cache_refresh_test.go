@@ -179,16 +179,24 @@ func TestEmptyPrimaryAtTheFirstContactDeletesNoFormerReplica(t *testing.T) {
 	require.Empty(t, p.here, "the operator has given it a replication token of that primary")
 }
 
-func TestReplicationTokenSetDuringAnOutageKeepsTheReplicas(t *testing.T) {
+func TestSilenceDeletesNoReplicaWhileAServerReplicatesTokens(t *testing.T) {
 	t.Parallel()
-	for token, left := range map[string]int{"": 0, "replication": 3} {
-		p := newPair(Config{ReplicatesTokens: true, DenyWhenDown: true}, 3, "")
-		p.ACLReplica.Lead(Leadership{})
-		p.token, p.refuses = token, func(*catalog.TokensQuery) bool { return true }
+	for _, leaderReplicates := range []bool{true, false} {
+		p := newPair(Config{ReplicatesTokens: leaderReplicates, DenyWhenDown: true}, 3, "")
+		p.otherReplicates, p.refuses = !leaderReplicates, func(*catalog.TokensQuery) bool { return true }
+		cached := p.order[0]
+		p.here[cached] = p.here[cached].Guest(p.Wall(), nil)
 		for end := p.now + 2*tokenTTL; p.now < end; {
 			p.refresh()
 		}
-		require.Len(t, p.here, left)
+		require.Len(t, p.here, 2)
+		require.NotContains(t, p.here, cached)
+
+		p.refuses = nil
+		p.change(p.order[1], func(*catalog.Token) {})
+		delete(p.there, p.order[1])
+		p.refresh()
+		require.Len(t, p.here, 1, "a response of the primary still revokes")
 	}
 }
 
