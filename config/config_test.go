@@ -754,8 +754,7 @@ func TestWhatIsOffAsksForNothing(t *testing.T) {
 	t.Parallel()
 	off, count := map[string]any{}, 0
 	for name, k := range keys {
-		if _, ok := k.to.(*bool); ok && (k.standing == unserved || k.standing == refused) && k.successor == "" &&
-			name != "telemetry.retry_failed_connection" {
+		if _, ok := k.to.(*bool); ok && (k.standing == unserved || k.standing == refused) && k.successor == "" {
 			put(off, name, false)
 			count++
 		}

@@ -46,6 +46,5 @@ func laterKeys() []key {
 		other("locality.region", "", ""),
 		other("locality.zone", "", ""),
 		other("telemetry.enable_host_metrics", false, "Telemetry.EnableHostMetrics"),
-		other("telemetry.retry_failed_connection", true, "Telemetry.RetryFailedConfiguration"),
 		other("telemetry.disable_per_tenancy_usage_metrics", false, "Telemetry.DisablePerTenancyUsageMetrics"))...)
 }

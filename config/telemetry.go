@@ -34,6 +34,9 @@ func (b *builder) telemetryKeys() []key {
 			help: "Address and port of a DogStatsD server to send metrics to."},
 		{name: "telemetry.dogstatsd_tags", to: &c.DogstatsdTags, shown: "Telemetry.DogstatsdTags",
 			help: "Tags to add to all metrics for DogStatsD."},
+		{name: "telemetry.retry_failed_connection", to: &c.Retry, def: true, shown: "Telemetry.RetryFailedConfiguration",
+			help: "Start although `dogstatsd_addr` does not resolve or has no route, log a warning, and retry every 5 s. " +
+				"With false, the agent then exits. The other sinks of metrics and traces always retry."},
 		{name: "telemetry.otlp_endpoint", to: &b.out.Agent.Tracing.Endpoint,
 			help: "URL of an OpenTelemetry collector to export request traces to, such as `http://127.0.0.1:4318`. Set " +
 				"headers, such as credentials, in the environment variable `OTEL_EXPORTER_OTLP_HEADERS`."},

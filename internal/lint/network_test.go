@@ -55,10 +55,10 @@ var excused = map[string]string{
 	"daemon/discover/kubernetes.go rest.HTTPClientFor": "it is given a dialer",
 	"transport/tcp/tcp.go network.Dialer":              "Visit is for other programs",
 	// These libraries open their own sockets. The agent only reports to them, and never waits for them.
-	"api/tracing/tracing.go otlptracehttp.NewClient":          "its own client follows the OTEL_ variables",
-	"internal/telemetry/reporter.go datadog.NewDogStatsdSink": "it takes no dialer",
-	"internal/telemetry/reporter.go metrics.NewStatsdSink":    "it takes no dialer",
-	"internal/telemetry/reporter.go metrics.NewStatsiteSink":  "it takes no dialer",
+	"api/tracing/tracing.go otlptracehttp.NewClient":       "its own client follows the OTEL_ variables",
+	"internal/telemetry/sinks.go datadog.NewDogStatsdSink": "it takes no dialer",
+	"internal/telemetry/sinks.go metrics.NewStatsdSink":    "it takes no dialer",
+	"internal/telemetry/sinks.go metrics.NewStatsiteSink":  "it takes no dialer",
 }
 
 // All that an agent runs uses daemon.Config.Network, so that whole agents can be tested on a network in memory.

@@ -2,15 +2,14 @@ package telemetry
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/go-metrics"
-	"github.com/hashicorp/go-metrics/datadog"
 )
 
 // Config says how metrics are named, which ones are reported, and which programs get them.
@@ -26,6 +25,10 @@ type Config struct {
 	// Statsd, Statsite and Dogstatsd are the "host:port" of programs that get all metrics; empty: none.
 	Statsd, Statsite, Dogstatsd string
 	DogstatsdTags               []string
+	// Retry opens the sink of Dogstatsd in the background until that succeeds, and tells Log of the failures. Without it,
+	// a failure is an error of NewReporter.
+	Retry bool
+	Log   hclog.Logger
 	// Bare are gauges that these programs get without labels.
 	Bare []string
 	// Prometheus allows reports in its format.
@@ -78,32 +81,6 @@ func NewReporter(cfg Config, gauges func(Set)) (*Reporter, error) {
 	}
 	go r.run()
 	return r, nil
-}
-
-func (c Config) sinks() (out metrics.FanoutSink, err error) {
-	if c.Statsd != "" {
-		sink, err := metrics.NewStatsdSink(c.Statsd)
-		if err != nil {
-			return nil, fmt.Errorf("telemetry.statsd_address: %w", err)
-		}
-		out = append(out, sink)
-	}
-	if c.Statsite != "" {
-		sink, err := metrics.NewStatsiteSink(c.Statsite)
-		if err != nil {
-			return nil, fmt.Errorf("telemetry.statsite_address: %w", err)
-		}
-		out = append(out, sink)
-	}
-	if c.Dogstatsd != "" {
-		sink, err := datadog.NewDogStatsdSink(c.Dogstatsd, c.Hostname)
-		if err != nil {
-			return nil, fmt.Errorf("telemetry.dogstatsd_addr: %w", err)
-		}
-		sink.SetTags(c.DogstatsdTags)
-		out = append(out, sink)
-	}
-	return out, nil
 }
 
 // SetFilter replaces Config.Allowed and Config.Blocked.
