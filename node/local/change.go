@@ -61,7 +61,7 @@ func (l *State) serviceUpdate(f *flight, s *service) catalog.Command {
 		return l.registration(f)
 	}
 	if s.absent {
-		return nil
+		return l.eviction(f, checks)
 	}
 	return l.update(f, checks)
 }
@@ -100,12 +100,13 @@ func (l *State) removal(f *flight, ids []key) catalog.Command {
 }
 
 // update returns the command that registers the first check that is out of sync and has a token left. It takes along
-// those with the same token, also if only their output is deferred, because that costs nothing more.
+// those with the same token, also if only their output is deferred, because that costs nothing more. If no token is left, a
+// check that has moved may be in the way.
 func (l *State) update(f *flight, ids []key) catalog.Command {
 	changed := l.outOfSync(f.group, ids)
 	due := func(c *check) bool { return !c.inSync && f.choose(&c.attempts, l.tokensToUpdate(c)) }
 	if !slices.ContainsFunc(changed, due) {
-		return nil
+		return l.eviction(f, ids)
 	}
 	for _, c := range changed {
 		if token, ok := c.next(l.tokensToUpdate(c)); ok && token == f.token {

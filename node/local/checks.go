@@ -80,9 +80,8 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	}
 	id := keyOf(def.ID)
 	c, before := l.checks[id], l.predecessorOf(id)
-	var was group
 	if c != nil {
-		was = c.group()
+		c.moveTo(record.ServiceID)
 	}
 	switch {
 	case c == nil:
@@ -90,7 +89,7 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		l.checks[id] = c
 	case c.deleted:
 		l.leaveService(c)
-		*c = check{flight: c.flight, moved: c.moved}
+		*c = check{flight: c.flight, move: c.move}
 	default:
 		l.leaveService(c)
 		if c.bundled && c.record.ServiceID != "" && (!bundled || keyOf(c.record.ServiceID) != keyOf(record.ServiceID)) {
@@ -112,7 +111,6 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	if !c.inSync {
 		c.caller = l.sync.await.caller
 	}
-	c.moved = c.moved || was != group{} && was != c.group()
 	l.joinService(c)
 	l.startCheck(c)
 	if c.untried && def.runs() && l.sync.starting() && !l.expectsResult(c) {

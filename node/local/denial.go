@@ -51,6 +51,7 @@ func (l *State) Denials() (all []Denial) {
 	}
 	for _, id := range sortedKeys(l.checks) {
 		c := l.checks[id]
+		add(&c.eviction, l.tokens.Agent, RoleAgent, "removal of the check", c.record.CheckID)
 		switch own, role := l.checkToken(c); {
 		case c.deleted:
 			add(&c.attempts, l.tokens.Agent, RoleAgent, "removal of the check", c.record.CheckID)
@@ -80,8 +81,9 @@ func (l *State) agentDenied(message, why string) {
 // denied notes that the token of a write may not do it, so that the next token gets its turn. If none is left, the
 // write waits for the next full sync, because only an operator can allow it.
 func (l *State) denied(f *flight, why string) {
+	moves := l.blockMove(f, why) // then nothing is wrong with the token
 	note := func(a *attempts, own string, role Role, message, kind string, id key) {
-		if a.denied = append(a.denied, f.token); f.token == own {
+		if a.denied = append(a.denied, f.token); f.token == own && !moves {
 			a.denial, a.of = why, own
 			l.log(LevelWarn, message+" blocked by ACLs", kind, id, "token", role, "error", why)
 		}
@@ -90,6 +92,10 @@ func (l *State) denied(f *flight, why string) {
 	switch {
 	case f.group.kind == groupNode:
 		l.agentDenied("Node info update blocked by ACLs", why)
+	case f.evicts:
+		if c := l.check(f.removed); c != nil {
+			note(&c.eviction, l.tokens.Agent, RoleAgent, "Deregistration of a moved check", "check", f.removed)
+		}
 	case f.removed != "":
 		if c := l.checks[f.removed]; c != nil && c.deleted {
 			note(&c.attempts, l.tokens.Agent, RoleAgent, "Check deregistration", "check", f.removed)
@@ -103,10 +109,10 @@ func (l *State) denied(f *flight, why string) {
 				note(&c.attempts, own, role, "Check registration", "check", c.key())
 			}
 		}
-	case !l.withoutCode(f, why):
+	case moves || !l.withoutCode(f, why):
 		own, role := l.serviceToken(s)
 		note(&s.attempts, own, role, "Service registration", "service", f.group.id)
-		if _, left := s.next(l.tokensToRegister(s)); !left {
+		if _, left := s.next(l.tokensToRegister(s)); !left && !moves {
 			l.sync.await.over(f.group)
 		}
 	}

@@ -112,8 +112,11 @@ func (l *State) compareChecks(list []*catalog.HealthCheck) {
 	for _, id := range sortedKeys(l.checks) {
 		c, there := l.checks[id], stored[id]
 		c.denied = nil
+		c.renew()
 		c.noteStored(there)
-		c.moved = there != nil && keyOf(c.record.ServiceID) != keyOf(there.ServiceID)
+		if there != nil { // else ACLs may hide it
+			l.noteOwner(c, there)
+		}
 		switch {
 		case c.deleted:
 		case there == nil:

@@ -97,13 +97,13 @@ type check struct {
 	inSync     bool
 	deferred   bool   // only its output is not in sync
 	doubted    bool   // the catalog may have lost it since it was stored
-	moved      bool   // the catalog may have it as a check of another service
 	contested  bool   // another check has had its ID in another case
 	flight     uint64 // the Op that carries it, or 0
 	stored     string // its status in the catalog; empty: not known, or the catalog has another definition
 
 	attempts // to register it or, once it is deleted, to deregister it
 	progress
+	move
 }
 
 // group is what one sync covers: the node, a service with its checks, or a check of the node.

@@ -77,6 +77,7 @@ type flight struct {
 	definitions  string // as in Op
 	unattributed bool   // as in Op
 	withdraws    bool   // it removes a service that the agent keeps
+	evicts       bool   // it removes the former owner's record of a check that the agent keeps
 }
 
 // removes tells whether a write is a deregistration.
@@ -315,6 +316,9 @@ func (l *State) changed(f *flight, reply Reply) {
 		l.log(LevelInfo, "Deregistered check", "check", f.removed)
 		if c := l.checks[f.removed]; c != nil && c.deleted && c.group() == f.group {
 			l.purgeCheck(c)
+		} else if c != nil {
+			l.endMove(c)
+			c.evicted = f.evicts
 		}
 	case !f.removes():
 		l.registered(f)
@@ -366,7 +370,7 @@ func (l *State) registered(f *flight) {
 
 // checkIsAt notes the catalog's record of a check.
 func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
-	c.moved = keyOf(c.record.ServiceID) != keyOf(stored.ServiceID)
+	l.noteOwner(c, stored)
 	c.noteStored(stored)
 	switch {
 	case sameCheck(&c.record, stored):
