@@ -346,10 +346,20 @@ func (c *authorizedAgent) Change(ctx context.Context, f endpoint.AgentChange) er
 	if c.given {
 		own = []byte(c.token)
 	}
-	return c.agent.change(ctx, c.from.Address, func(now time.Duration, s *local.State) error {
-		if c.agent.cfg.Node.ACL.Enabled {
-			s.Caller(c.token)
+	try := func(sidecar *catalog.Rights) error {
+		return c.agent.change(ctx, c.from.Address, func(now time.Duration, s *local.State) error {
+			if c.agent.cfg.Node.ACL.Enabled {
+				s.Caller(c.token)
+			}
+			return f(authorizedChange{now: now, state: s, by: rights, node: c.agent.cfg.Node.Name, token: own,
+				sidecar: sidecar})
+		})
+	}
+	err = try(nil)
+	if denied := new(sidecarDenied); errors.As(err, &denied) {
+		if sidecar, unknown := c.agent.resolver.rights(ctx, denied.token); unknown == nil {
+			return try(sidecar)
 		}
-		return f(authorizedChange{now: now, state: s, by: rights, node: c.agent.cfg.Node.Name, token: own})
-	})
+	}
+	return err
 }

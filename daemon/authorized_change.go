@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"time"
 
 	"concord/acl"
@@ -8,14 +9,29 @@ import (
 	"concord/node/local"
 )
 
-// authorizedChange is the local agent at one moment, for a client with some rights (endpoint.AgentState).
+// authorizedChange is the local agent at one moment, for a client with some rights (endpoint.AgentState). A change
+// needs the permission for each record that it writes, and for each that it replaces. The servers cannot make up for a
+// gap here, because the agent removes records with its own token.
+//
+// Only two things follow without a permission of their own: a service takes its checks and its sidecar with it.
 type authorizedChange struct {
 	now   time.Duration
 	state *local.State
 	by    *catalog.Rights
 	token []byte // the client's, for definitions that have none; nil: it has none either
 	node  string
+	// sidecar has the rights of the token in a sidecar's definition, once a sidecarDenied has asked for them.
+	sidecar *catalog.Rights
 }
+
+// sidecarDenied is the denial of a sidecar whose definition has a token of its own. As in Consul, that token may have the
+// permission. The event loop cannot wait for its rights, so the caller looks them up and repeats the change.
+type sidecarDenied struct {
+	error
+	token string
+}
+
+func (e *sidecarDenied) Unwrap() error { return e.error }
 
 func (c authorizedChange) AddService(def local.ServiceDefinition) error {
 	return c.add(def, c.state.AddService)
@@ -27,20 +43,15 @@ func (c authorizedChange) AddServiceReplacingChecks(def local.ServiceDefinition)
 
 func (c authorizedChange) add(def local.ServiceDefinition,
 	to func(time.Duration, local.ServiceDefinition) error) error {
-	names := def.Writes()
-	if old, there := c.state.Service(def.Key()); there {
-		names = append(names, old.Service.Service)
+	if err := c.need(acl.Service, def.Name); err != nil { // a stranger learns nothing from the validation
+		return err
 	}
-	if rival, there := c.state.ActiveService(def.Key()); there {
-		names = append(names, rival.Service.Service)
+	all, err := c.state.Expand(def)
+	if err != nil {
+		return err
 	}
-	for _, name := range names {
-		if err := c.by.Need(acl.Service, acl.Write, name); err != nil {
-			return err
-		}
-	}
-	if c.state.BringsCode(def) {
-		if err := c.by.Need(acl.Mesh, acl.Write, ""); err != nil {
+	for i := range all {
+		if err := c.permitExpanded(&all[i]); err != nil {
 			return err
 		}
 	}
@@ -50,48 +61,102 @@ func (c authorizedChange) add(def local.ServiceDefinition,
 	return to(c.now, def)
 }
 
-// service asks for the permission for a service, if it is there.
-func (c authorizedChange) service(id string) error {
-	if s, there := c.state.Service(id); there {
-		return c.by.Need(acl.Service, acl.Write, s.Service.Service)
+func (c authorizedChange) permitExpanded(def *local.ServiceDefinition) error {
+	err := c.permitService(def)
+	if err == nil || def.SidecarOf == "" || len(def.Token) == 0 {
+		return err
+	}
+	if c.sidecar == nil {
+		return &sidecarDenied{err, string(def.Token)}
+	}
+	if c.by = c.sidecar; c.permitService(def) == nil {
+		return nil
+	}
+	return err
+}
+
+// permitService asks for the permissions to register one service with its checks. A proxy gets the connections that are
+// meant for its destination, so it needs the permission for that as well.
+func (c authorizedChange) permitService(def *local.ServiceDefinition) error {
+	names := []string{def.Name}
+	if def.Kind == catalog.KindProxy {
+		names = append(names, def.Proxy.Config().DestinationServiceName)
+	}
+	if s, there := c.state.StraySidecar(def.ID); there {
+		names = append(names, cmp.Or(s.Service.Proxy.Config().DestinationServiceName, s.Service.Service))
+	}
+	for _, name := range append(names, c.state.ServicesAt(def.ID)...) {
+		if err := c.need(acl.Service, name); err != nil {
+			return err
+		}
+	}
+	for i := range def.Checks {
+		if err := c.permitCheck(&def.Checks[i], local.Owner{Service: def.Name}); err != nil {
+			return err
+		}
+	}
+	if c.state.BringsCode(def) {
+		return c.need(acl.Mesh, "")
 	}
 	return nil
 }
 
-// ofCheck asks for the permission for the checks of a service, or for those of the node.
-func (c authorizedChange) ofCheck(service string) error {
-	if service == "" {
-		return c.by.Need(acl.Node, acl.Write, c.node)
-	}
-	return c.service(service)
-}
-
-// check asks for the permission for a check, if it is there.
-func (c authorizedChange) check(id string) error {
-	if old, there := c.state.Check(id); there {
-		return c.ofCheck(old.Check.ServiceID)
+// permitCheck asks for the permissions to register one check for an owner.
+func (c authorizedChange) permitCheck(def *local.CheckDefinition, owner local.Owner) error {
+	for _, o := range append([]local.Owner{owner}, c.state.ChecksAt(def)...) {
+		if err := c.needOwner(o); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+func (c authorizedChange) need(kind acl.Resource, name string) error {
+	return c.by.Need(kind, acl.Write, name)
+}
+
+func (c authorizedChange) needOwner(o local.Owner) error {
+	switch {
+	case o.Service != "":
+		return c.need(acl.Service, o.Service)
+	case o.Unknown && c.by.NeedAll(acl.Service, acl.Write) == nil:
+		return nil
+	}
+	return c.need(acl.Node, c.node)
+}
+
+// needService asks for the permission for a stored service.
+func (c authorizedChange) needService(id string) error {
+	s, there := c.state.Service(id)
+	if !there {
+		return local.UnknownService(id)
+	}
+	return c.need(acl.Service, s.Service.Service)
+}
+
+// needCheck asks for the permission for a stored check.
+func (c authorizedChange) needCheck(id string) error {
+	old, there := c.state.Check(id)
+	if !there {
+		return local.UnknownCheck(id)
+	}
+	return c.needOwner(local.Owner{Service: old.Check.ServiceName})
 }
 
 func (c authorizedChange) RemoveService(id string) error {
-	if err := c.service(id); err != nil {
+	if err := c.needService(id); err != nil {
 		return err
 	}
 	return c.state.RemoveService(c.now, id)
 }
 
 func (c authorizedChange) AddCheck(def local.CheckDefinition) error {
-	if err := c.ofCheck(def.ServiceID); err != nil {
-		return err
+	s, there := c.state.Service(def.ServiceID)
+	if def.ServiceID != "" && !there {
+		return c.state.RefuseWithoutService(def)
 	}
-	if err := c.check(def.Key()); err != nil {
+	if err := c.permitCheck(&def, local.Owner{Service: s.Service.Service}); err != nil {
 		return err
-	}
-	if rival, there := c.state.ActiveCheck(def.Key()); there {
-		if err := c.ofCheck(rival.Check.ServiceID); err != nil {
-			return err
-		}
 	}
 	if def.Token == nil {
 		def.Token = c.token
@@ -100,21 +165,25 @@ func (c authorizedChange) AddCheck(def local.CheckDefinition) error {
 }
 
 func (c authorizedChange) RemoveCheck(id string) error {
-	if err := c.check(id); err != nil {
+	if err := c.needCheck(id); err != nil {
 		return err
 	}
 	return c.state.RemoveCheck(c.now, id)
 }
 
 func (c authorizedChange) SetTTL(id, status, output string) error {
-	if err := c.check(id); err != nil {
+	if err := c.needCheck(id); err != nil {
 		return err
 	}
 	return c.state.SetTTL(c.now, id, status, output)
 }
 
 func (c authorizedChange) Maintenance(id string, on bool, reason string) error {
-	if err := c.ofCheck(id); err != nil {
+	err := c.need(acl.Node, c.node)
+	if id != "" {
+		err = c.needService(id)
+	}
+	if err != nil {
 		return err
 	}
 	return c.state.Maintenance(c.now, id, on, reason, c.token)

@@ -110,8 +110,7 @@ func (t *Trail) noteBody(body any) {
 		t.name(b.ID().Kind+"/"+entry.Name(b), "")
 	case local.ServiceDefinition:
 		if t.name(b.Name, b.Key()); b.Sidecar != nil {
-			names := b.Writes()
-			t.subjects = append(t.subjects, audit.Subject{Kind: "service", Name: names[len(names)-1], ID: b.Sidecar.ID,
+			t.subjects = append(t.subjects, audit.Subject{Kind: "service", Name: b.SidecarName(), ID: b.Sidecar.ID,
 				Node: t.subjects[0].Node})
 		}
 	case local.CheckDefinition:

@@ -1,7 +1,7 @@
 package local
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -18,13 +18,31 @@ func (l *State) AddCheck(now time.Duration, def CheckDefinition) error {
 		return err
 	}
 	if _, ok := l.serviceToChange(def.ServiceID); def.ServiceID != "" && !ok {
-		return &NotFoundError{fmt.Sprintf("ServiceID %q does not exist", def.ServiceID)}
+		return missingService(def.ServiceID)
 	}
 	l.putCheck(def, false, false)
 	l.noteRegistration(keyOf(def.ID))
 	l.persistCheck(keyOf(def.ID))
 	l.settle()
 	return nil
+}
+
+// RefuseWithoutService returns the error of AddCheck for a check whose service the agent does not have.
+func (l *State) RefuseWithoutService(def CheckDefinition) error {
+	_, err := l.prepareCheck(def, false)
+	return cmp.Or(err, missingService(def.ServiceID))
+}
+
+// serfKey is the key of the check that the leader keeps for each node.
+var serfKey = keyOf(catalog.SerfCheckID)
+
+// admits refuses a valid check that this agent does not take from that source. Files may spell the ID of the leader's
+// check in another case, because earlier releases started with them. Such a check stands by for good.
+func (l *State) admits(def *CheckDefinition, fromConfig bool) error {
+	if !fromConfig && keyOf(def.ID) == serfKey {
+		return reservedCheck(def.ID)
+	}
+	return l.allows(def, fromConfig)
 }
 
 // allows refuses a check that would run a program, unless the agent's configuration allows that.
@@ -55,9 +73,9 @@ func (l *State) prepareCheck(def CheckDefinition, fromConfig bool) (CheckDefinit
 	}
 	def = def.normalize(l.cfg)
 	if isMaintenance(def.ID) || def.ID == catalog.SerfCheckID {
-		return def, invalid("Invalid check: CheckID %q is reserved", def.ID)
+		return def, reservedCheck(def.ID)
 	}
-	return def, l.allows(&def, fromConfig)
+	return def, l.admits(&def, fromConfig)
 }
 
 // putCheck makes a prepared check part of the local state.
@@ -177,7 +195,7 @@ func (l *State) RemoveCheck(now time.Duration, id string) error {
 	l.now = now
 	exact, ok := l.checkToChange(id)
 	if !ok {
-		return unknownCheck(id)
+		return UnknownCheck(id)
 	}
 	l.removeCheck(exact)
 	l.settle()
@@ -220,7 +238,7 @@ func (l *State) UpdateCheck(now time.Duration, id, status, output string) error 
 	l.now = now
 	switch _, known := l.checkToChange(id); {
 	case !known:
-		return unknownCheck(id)
+		return UnknownCheck(id)
 	case l.standbyCheck(id) != nil: // its runner has stopped
 		return nil
 	case !ValidStatus(status):

@@ -99,11 +99,13 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 
 func (l *State) compareChecks(list []*catalog.HealthCheck) {
 	stored := map[key]*catalog.HealthCheck{}
+	l.sync.serverChecks = nil
 	for _, r := range list {
 		id := keyOf(r.CheckID)
 		stored[id] = r
-		foreign := r.CheckID == catalog.SerfCheckID || l.cfg.Server && r.ServiceID == catalog.ConsulServiceID
-		if l.checks[id] == nil && !foreign {
+		if l.cfg.Server && r.ServiceID == catalog.ConsulServiceID {
+			l.sync.serverChecks = append(l.sync.serverChecks, id)
+		} else if l.checks[id] == nil && id != serfKey {
 			ghost := &check{record: *r, deleted: true}
 			l.checks[id] = ghost
 			l.joinService(ghost)

@@ -37,10 +37,18 @@ func invalid(format string, args ...any) error {
 	return &InvalidError{fmt.Sprintf(format, args...)}
 }
 
-func unknownService(id string) error {
+func reservedCheck(id string) error { return invalid("Invalid check: CheckID %q is reserved", id) }
+
+func missingService(id string) error {
+	return &NotFoundError{fmt.Sprintf("ServiceID %q does not exist", id)}
+}
+
+// UnknownService is the error for the change of a service that the agent does not have.
+func UnknownService(id string) error {
 	return &NotFoundError{fmt.Sprintf("Unknown service ID %q. Ensure that the service ID is passed, not the service name.", id)}
 }
 
-func unknownCheck(id string) error {
+// UnknownCheck is the same for a check.
+func UnknownCheck(id string) error {
 	return &NotFoundError{fmt.Sprintf("Unknown check ID %q. Ensure that the check ID is passed, not the check name.", id)}
 }

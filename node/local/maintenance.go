@@ -26,7 +26,7 @@ func (l *State) Maintenance(now time.Duration, serviceID string, enable bool, re
 	if serviceID != "" {
 		exact, ok := l.serviceToChange(serviceID)
 		if !ok {
-			return unknownService(serviceID)
+			return UnknownService(serviceID)
 		}
 		serviceID = exact
 		def.ID, def.Name, def.Notes = ServiceMaintenancePrefix+serviceID, "Service Maintenance Mode", serviceMaintenanceReason

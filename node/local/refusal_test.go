@@ -41,6 +41,7 @@ func TestUnfitBlamesTheServiceOrItsSidecar(t *testing.T) {
 		onServer, service, sidecar bool
 	}{
 		"consul at a server":  {ServiceDefinition{Name: "consul"}, true, true, false},
+		"Consul at a server":  {ServiceDefinition{Name: "Consul"}, true, true, false},
 		"consul at a client":  {ServiceDefinition{Name: "consul"}, false, false, false},
 		"a proxy for nothing": {ServiceDefinition{Name: "p", Kind: catalog.KindProxy, Sidecar: &ServiceDefinition{}}, false, true, false},
 		"a wrong port":        {ServiceDefinition{Name: "web", Sidecar: &ServiceDefinition{Port: 1 << 16}}, false, false, true},
@@ -49,13 +50,6 @@ func TestUnfitBlamesTheServiceOrItsSidecar(t *testing.T) {
 		service, sidecar := x.def.Unfit(x.onServer)
 		require.Equal(t, []bool{x.service, x.sidecar}, []bool{service != nil, sidecar != nil}, name)
 	}
-}
-
-func TestRegistrationNeedsThePermissionForEachServiceThatItChanges(t *testing.T) {
-	t.Parallel()
-	config := catalog.ProxyConfig{DestinationServiceName: "web"}
-	require.Equal(t, []string{"p", "web"}, (&ServiceDefinition{Name: "p", Kind: catalog.KindProxy, Proxy: config.Proxy()}).Writes())
-	require.Equal(t, []string{"web", "p"}, (&ServiceDefinition{Name: "web", Sidecar: &ServiceDefinition{Name: "p"}}).Writes())
 }
 
 func TestValuesThatWouldBeMisreadAreRefused(t *testing.T) {

@@ -40,15 +40,12 @@ func (l *State) AddServiceReplacingChecks(now time.Duration, def ServiceDefiniti
 
 func (l *State) addServiceInput(now time.Duration, def ServiceDefinition, k keep) error {
 	l.now = now
-	def, err := l.prepareService(def, false)
-	if err != nil {
-		return err
-	}
-	all, err := l.withSidecars([]ServiceDefinition{def}, false)
+	all, err := l.Expand(def)
 	if err != nil {
 		return err
 	}
 	for _, def := range all {
+		l.warnOfNames(&def)
 		l.putService(def, false, k)
 		l.noteRegistration(l.members[keyOf(def.ID)]...)
 		l.persistService(keyOf(def.ID))
@@ -66,21 +63,17 @@ func (l *State) prepareService(def ServiceDefinition, fromConfig bool) (ServiceD
 		return def, invalid("Validation failed: %v", err)
 	}
 	for i := range def.Checks {
-		if err := l.allows(&def.Checks[i], fromConfig); err != nil {
+		if err := l.admits(&def.Checks[i], fromConfig); err != nil {
 			return def, err
 		}
 	}
-	def, err := l.completeService(def)
-	if err == nil {
-		l.warnOfNames(&def)
-	}
-	return def, err
+	return l.completeService(def)
 }
 
 // completeService fills in a definition's defaults. Its error tells that this agent cannot have the service.
 func (l *State) completeService(def ServiceDefinition) (ServiceDefinition, error) {
 	def = def.normalize(l.cfg)
-	if l.cfg.Server && def.ID == catalog.ConsulServiceID {
+	if l.cfg.Server && keyOf(def.ID) == catalog.ConsulServiceID {
 		return def, errReserved
 	}
 	return def, nil
@@ -196,7 +189,7 @@ func (l *State) RemoveService(now time.Duration, id string) error {
 	l.now = now
 	exact, ok := l.serviceToChange(id)
 	if !ok {
-		return unknownService(id)
+		return UnknownService(id)
 	}
 	l.removeService(exact)
 	l.settle()
@@ -315,6 +308,7 @@ func (l *State) replaceConfigured(services []ServiceDefinition, checks []CheckDe
 	defer l.rememberChecks()()
 	l.dropUnconfigured(services, checks)
 	for _, def := range services {
+		l.warnOfNames(&def)
 		if s := l.service(keyOf(def.ID)); s != nil && !s.fromConfig {
 			l.persistService(keyOf(def.ID))
 		}

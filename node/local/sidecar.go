@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"time"
 
@@ -21,41 +20,14 @@ const (
 	sidecarInterval = 10 * time.Second
 )
 
-// Writes names the services that a registration of the definition changes: its own, the one that it is a proxy for, and
-// its sidecar. A client needs the permission for each.
-func (d *ServiceDefinition) Writes() []string {
-	names := []string{d.Name}
-	if d.Kind == catalog.KindProxy {
-		names = append(names, d.Proxy.Config().DestinationServiceName)
-	}
-	if d.Sidecar != nil {
-		names = append(names, cmp.Or(d.Sidecar.Name, d.Name+sidecarSuffix))
-	}
-	return names
-}
-
-// BringsCode tells whether a registration of a definition brings code into a proxy that has not got it yet. A client
-// needs a permission for that (catalog.Proxy.Code).
-func (l *State) BringsCode(def ServiceDefinition) bool {
-	def.ID = def.Key()
-	all := []ServiceDefinition{def}
-	if def.Sidecar != nil {
-		all = append(all, sidecarOf(&def, *def.Sidecar, l.loopback()))
-	}
-	return slices.ContainsFunc(all, func(d ServiceDefinition) bool {
-		r, old := d.record(), (*catalog.NodeService)(nil)
-		if s := l.service(keyOf(r.ID)); s != nil {
-			old = &s.record
-		}
-		return len(r.NewCode(old)) > 0
-	})
-}
-
 // Key is the ID that the service will have.
 func (d *ServiceDefinition) Key() string { return cmp.Or(d.ID, d.Name) }
 
 // SidecarID is the ID that the service's sidecar will have.
 func (d *ServiceDefinition) SidecarID() string { return d.Key() + sidecarSuffix }
+
+// SidecarName is the name that the service's sidecar will have. The definition must have one.
+func (d *ServiceDefinition) SidecarName() string { return cmp.Or(d.Sidecar.Name, d.Name+sidecarSuffix) }
 
 // Key is the ID that the check will have.
 func (d *CheckDefinition) Key() string { return cmp.Or(d.ID, d.Name) }
@@ -64,13 +36,13 @@ func (d *CheckDefinition) Key() string { return cmp.Or(d.ID, d.Name) }
 func (l *State) withSidecars(services []ServiceDefinition, fromConfig bool) ([]ServiceDefinition, error) {
 	var all []ServiceDefinition
 	for i, parent := range services {
-		asked := parent.Sidecar
-		parent.Sidecar = nil
-		all = append(all, parent)
-		if asked == nil {
+		alone := parent
+		alone.Sidecar = nil
+		all = append(all, alone)
+		if parent.Sidecar == nil {
 			continue
 		}
-		s := sidecarOf(&parent, *asked, l.loopback())
+		s := sidecarOf(&parent, l.loopback())
 		if err := s.faults(true); err != nil {
 			return nil, invalid("Failed Validation: %v", err)
 		}
@@ -98,9 +70,9 @@ func (l *State) loopback() string {
 }
 
 // sidecarOf fills in what the sidecar takes from its parent.
-func sidecarOf(parent *ServiceDefinition, s ServiceDefinition, loopback string) ServiceDefinition {
-	s.ID, s.SidecarOf = parent.SidecarID(), parent.ID
-	fallback(&s.Name, parent.Name+sidecarSuffix)
+func sidecarOf(parent *ServiceDefinition, loopback string) ServiceDefinition {
+	s := *parent.Sidecar
+	s.ID, s.Name, s.SidecarOf = parent.SidecarID(), parent.SidecarName(), parent.ID
 	fallback(&s.Kind, catalog.KindProxy)
 	fallback(&s.Address, parent.Address)
 	fallback(&s.Port, s.Ports.Default())
@@ -182,7 +154,7 @@ func (l *State) dropSidecars(parent string) {
 // Unfit tells why the catalog has no place for a valid service, or for its sidecar. Consul starts with such definitions
 // in its files, and then fails to register them again and again.
 func (d *ServiceDefinition) Unfit(onServer bool) (service, sidecar error) {
-	if onServer && d.Key() == catalog.ConsulServiceID {
+	if onServer && keyOf(d.Key()) == catalog.ConsulServiceID {
 		return errReserved, nil
 	}
 	if err := d.faults(false); err != nil || d.Sidecar == nil {
@@ -190,7 +162,7 @@ func (d *ServiceDefinition) Unfit(onServer bool) (service, sidecar error) {
 	}
 	parent := *d
 	parent.ID = d.Key()
-	s := sidecarOf(&parent, *d.Sidecar, "127.0.0.1") // no fault depends on the address
+	s := sidecarOf(&parent, "127.0.0.1") // no fault depends on the address
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 // The catalog takes IDs that differ only in case for one, but their clients may not know of each other. So one service
 // or check is active, and the others stand by: the agent keeps, lists and saves them, but does not run or sync them.
 // A registration over the API becomes the active one. When that is removed, the newest of the others takes its place.
+// The leader's serfHealth is always the active one.
 
 type standbyService struct {
 	def        ServiceDefinition // without its checks, which stand by on their own
@@ -102,6 +103,12 @@ func (l *State) placeService(def ServiceDefinition, fromConfig bool) (active boo
 // placeCheck is placeService for a check. It also stands by if its service does.
 func (l *State) placeCheck(c standbyCheck) (active bool) {
 	l.forgetChecks(func(other standbyCheck) bool { return other.def.ID == c.def.ID })
+	if keyOf(c.def.ID) == serfKey {
+		if l.checkStandsBy(c); c.bundled && !c.fromConfig { // on disk it now has a record of its own
+			l.persistService(keyOf(c.def.ServiceID))
+		}
+		return false
+	}
 	old := l.check(keyOf(c.def.ID))
 	rival := old != nil && old.def.ID != c.def.ID
 	if l.standbyService(c.def.ServiceID) == nil && !(rival && c.fromConfig) {
@@ -202,7 +209,7 @@ func (l *State) promote() {
 	}
 	for _, c := range slices.Backward(slices.Clone(l.standbyChecks)) {
 		id := keyOf(c.def.ID)
-		if l.check(id) == nil && l.standbyService(c.def.ServiceID) == nil {
+		if l.check(id) == nil && id != serfKey && l.standbyService(c.def.ServiceID) == nil {
 			l.activateCheck(c)
 		}
 		if active := l.check(id); active != nil {

@@ -52,6 +52,9 @@ type syncer struct {
 	agentDenial string        // why the agent's token was denied; empty: it works
 	unseen      []key         // checks of the node that failed when no token was left to write them
 
+	// serverChecks are the catalog's checks of a server's consul service, which the agent leaves alone.
+	serverChecks []key
+
 	nodeInSync  bool
 	nodeRefused bool          // since the last full sync
 	nodeDenied  bool          // the same, because of permissions

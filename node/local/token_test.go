@@ -88,11 +88,10 @@ func TestServicesWithoutTheirCode(t *testing.T) {
 	l := New(cfg, prng.New(1), 0)
 	config := catalog.ProxyConfig{DestinationServiceName: "web", Config: map[string]any{"protocol": "http",
 		"envoy_tracing_json": "{}"}}
-	def := ServiceDefinition{Name: "web-proxy", Kind: catalog.KindProxy, Port: 7, Proxy: config.Proxy()}
-	require.True(t, l.BringsCode(def))
-	require.True(t, l.BringsCode(ServiceDefinition{Name: "web", Sidecar: &ServiceDefinition{Proxy: config.Proxy()}}))
+	def := ServiceDefinition{ID: "web-proxy", Name: "web-proxy", Kind: catalog.KindProxy, Port: 7, Proxy: config.Proxy()}
+	require.True(t, l.BringsCode(&def))
 	require.NoError(t, l.LoadConfigServices(0, []ServiceDefinition{def}, nil))
-	require.False(t, l.BringsCode(def), "it is there")
+	require.False(t, l.BringsCode(&def), "it is there")
 	l.Tick(0)
 	stored, denied := &catalog.NodeServices{Node: &catalog.Node{ID: cfg.NodeID, Node: cfg.Node, Address: cfg.Address,
 		TaggedAddresses: cfg.TaggedAddresses, Meta: cfg.Meta}, Services: map[string]*catalog.NodeService{}}, 0

@@ -16,7 +16,7 @@ func (l *State) SetTTL(now time.Duration, id, status, output string) error {
 	c := l.check(keyOf(id))
 	switch _, known := l.checkToChange(id); {
 	case !known:
-		return unknownCheck(id)
+		return UnknownCheck(id)
 	case l.standbyCheck(id) != nil: // its client need not fail, but must not keep the active check alive
 		return nil
 	case c.def.Kind() != KindTTL:

@@ -160,7 +160,7 @@ func (d *ServiceDefinition) Validate() error {
 			return invalid("Invalid check: %v", err)
 		}
 		if isMaintenance(check.ID) || check.ID == catalog.SerfCheckID {
-			return invalid("Invalid check: CheckID %q is reserved", check.ID)
+			return reservedCheck(check.ID)
 		}
 	}
 	return nil
