@@ -13,7 +13,8 @@ import (
 // needs the permission for each record that it writes, and for each that it replaces. The servers cannot make up for a
 // gap here, because the agent removes records with its own token.
 //
-// Only two things follow without a permission of their own: a service takes its checks and its sidecar with it.
+// These changes follow without a permission of their own: a service takes its checks and its sidecar with it, what stood
+// by takes an ID that becomes free, and a maintenance mode displaces a check that has its ID in another case.
 type authorizedChange struct {
 	now   time.Duration
 	state *local.State
