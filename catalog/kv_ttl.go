@@ -41,6 +41,12 @@ func (t *KeyTTL) Fields(c *field.Coder) {
 	t.indexes(c)
 }
 
+// KeyTTLKeys is where the keys of TTLs begin and end in a snapshot.
+func KeyTTLKeys() (from, to []byte) { return key(tableKeyTTLs), key(tableKeyTTLs + 1) }
+
+// DecodeKeyTTL decodes the value of a row in KeyTTLKeys.
+func DecodeKeyTTL(value []byte) (*KeyTTL, error) { return decode[KeyTTL](value) }
+
 // WriteWithTTL writes a key that ends after a time (?ttl=).
 type WriteWithTTL struct {
 	Write KVWrite

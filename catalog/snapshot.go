@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"concord/acl"
+	"concord/catalog/level"
 	"concord/internal/field"
 )
 
@@ -21,9 +22,18 @@ type SnapshotQuery struct {
 	// Level is the format level of the reader's release. Releases before concord.4 tell none, so the server that
 	// receives their query sets it. 0: the reader is the server itself.
 	Level uint8
-	// Keep leaves the snapshot open after its last page, so that it can be read again from FirstKey.
+	// Keep says that the last page is not the end of the reading: the reader may go back, and sends ReleaseSnapshot.
 	Keep bool
 }
+
+// ReleaseSnapshot returns the query that closes a snapshot. It asks for the empty page behind all tables, which is a
+// last page to the releases that close a snapshot with its last page.
+func ReleaseSnapshot(id string) *SnapshotQuery {
+	return &SnapshotQuery{ID: id, Cursor: []byte{LastKey}, Level: level.Newest}
+}
+
+// Releases tells whether the query is that of ReleaseSnapshot.
+func (q *SnapshotQuery) Releases() bool { return len(q.Cursor) > 0 && q.Cursor[0] >= LastKey }
 
 // Range is where the keys of the snapshot begin and end.
 func (q *SnapshotQuery) Range() (from, to []byte) {

@@ -1,11 +1,9 @@
 package archive
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"concord/catalog"
@@ -66,37 +64,22 @@ func present[T catalog.Portable](ctx context.Context, c Cluster, from, to []byte
 	return all, err
 }
 
-// readRange reads the rows in a snapshot of the state. The first page is the state's, but then it goes on at them.
+// readRange is one attempt of present.
 func readRange[T catalog.Portable](ctx context.Context, c Cluster, from, to []byte) (all []T, err error) {
-	for q := firstPage(); ; {
-		resp := c.Do(ctx, &wire.Request{Read: &wire.Read{Query: q}})
-		if resp.Code != wire.OK {
-			return nil, &RequestError{resp}
-		}
-		page, ok := resp.Answer.Value.(*catalog.SnapshotPage)
-		if !ok {
-			return nil, errOtherVersion
-		}
-		for p := page.Records; len(p) > 0; {
-			k, v, rest, ok := catalog.CutRecord(p)
-			if !ok {
-				return nil, catalog.ErrCorrupt
-			}
-			if p = rest; bytes.Compare(k, from) < 0 || bytes.Compare(k, to) >= 0 {
-				continue
-			}
-			of, err := catalog.Export(k, v)
-			if err != nil {
-				return nil, err
-			}
+	p := newPages(c, wire.Default)
+	defer p.release(ctx)
+	if err := p.open(ctx); err != nil {
+		return nil, err
+	}
+	err = p.rows(ctx, from, to, func(k, value []byte) error {
+		of, err := catalog.Export(k, value)
+		if err == nil {
 			all = append(all, of.(T))
 		}
-		if page.Next == nil {
-			return all, nil
-		}
-		if bytes.Compare(page.Next, to) >= 0 {
-			from = []byte{catalog.LastKey - 1} // the last page lets the server release the replaced state
-		}
-		q = pageAt(q, slices.MaxFunc([][]byte{page.Next, from}, bytes.Compare))
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
+	return all, nil
 }

@@ -19,7 +19,7 @@ const (
 	// stepTimeout is how long a restore tries one step: through elections, but not without end.
 	stepTimeout = time.Minute
 	stepPause   = 200 * time.Millisecond
-	// abortTimeout bounds the cleaning up after a failed restore. The next restore does it, too.
+	// abortTimeout bounds the cleaning up after a failed restore, and the release of a snapshot.
 	abortTimeout = 5 * time.Second
 )
 

@@ -11,10 +11,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/google/uuid"
 
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/internal/tempfile"
 	"concord/wire"
 )
@@ -30,8 +28,6 @@ type RequestError struct{ Response *wire.Response }
 // Error tells why there is no answer.
 func (e *RequestError) Error() string { return e.Response.Err }
 
-var errOtherVersion = errors.New("failed to read the snapshot: the servers run a different version")
-
 // saveAttempts is how often to begin a save: the server that holds the snapshot may stop leading, or fail.
 const saveAttempts = 3
 
@@ -46,6 +42,8 @@ type Saved struct {
 	hasRoom func() bool
 	// reread writes the state; nil: the file has it.
 	reread func(io.Writer) error
+	// release frees the snapshot that a server holds for reread; nil: there is none.
+	release func()
 }
 
 // Save reads the state of a cluster at one moment into a temporary file in dir; if dir is empty, in the system's folder
@@ -71,15 +69,20 @@ func saveWhile(ctx context.Context, c Cluster, mode wire.Consistency, dir string
 			s.Meta.Cluster, _ = clusterOf(ctx, c) // an archive is good without it
 			return s, nil
 		}
-		var refused *RequestError
-		if !errors.As(err, &refused) || ctx.Err() != nil {
-			break
-		}
-		if s.First == nil && refused.Response.Code != wire.Unknown { // the agent has already waited for a leader
+		if ctx.Err() != nil || !s.mayRepeat(err) {
 			break
 		}
 	}
 	return nil, errors.Join(err, s.Close())
+}
+
+// mayRepeat tells whether another attempt may succeed.
+func (s *Saved) mayRepeat(err error) bool {
+	var refused *RequestError
+	if !errors.As(err, &refused) {
+		return errors.Is(err, errOtherState)
+	}
+	return s.First != nil || refused.Response.Code == wire.Unknown // else the agent has already waited for a leader
 }
 
 // clusterOf asks for the ID of the cluster. Servers of concord.2 and earlier tell none.
@@ -108,101 +111,102 @@ func closeTemp(f *os.File) error {
 	return err
 }
 
-// Close removes the temporary file.
-func (s *Saved) Close() error { return closeTemp(s.state) }
-
-// firstPage asks for a new snapshot, in the form that this release reads.
-func firstPage() *catalog.SnapshotQuery {
-	return &catalog.SnapshotQuery{ID: uuid.NewString(), Level: level.Newest}
+// Close removes the temporary file, and frees what a server still holds.
+func (s *Saved) Close() error {
+	s.endReading()
+	return closeTemp(s.state)
 }
 
-// pageAt asks for a further page of a snapshot.
-func pageAt(q *catalog.SnapshotQuery, cursor []byte) *catalog.SnapshotQuery {
-	return &catalog.SnapshotQuery{ID: q.ID, Cursor: cursor, Level: q.Level}
+func (s *Saved) endReading() {
+	if s.release != nil {
+		s.release()
+		s.release = nil
+	}
 }
 
-// read reads all pages, from the beginning.
-func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) error {
+// read reads all pages of a new snapshot.
+func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) (err error) {
+	p := newPages(c, mode)
+	s.First, s.reread, s.release = nil, nil, func() { p.release(ctx) }
+	defer func() {
+		if err != nil || s.reread == nil {
+			s.endReading()
+		}
+	}()
+	if err := s.emptyFile(); err != nil {
+		return err
+	}
+	if err := p.open(ctx); err != nil {
+		return err
+	}
+	id := fmt.Sprintf("%d-%d-%d", p.first.Term, p.first.Index, time.Now().UnixMilli())
+	s.First, s.Meta = p.response, Meta{Version: Version, ID: id, Index: p.first.Index, Term: p.first.Term}
+	w := newStateWriter(s.state, s.Meta.Index)
+	if w.t.ttls, err = keyTTLs(ctx, p); err != nil {
+		return err
+	}
+	err = p.each(ctx, []byte{catalog.FirstKey}, []byte{catalog.LastKey}, func(rows []byte) error {
+		if p.first.Kept && s.reread == nil && !s.hasRoom() {
+			s.reread = func(to io.Writer) error { return copyPages(ctx, p, w.t.ttls, to) }
+			w.w.Reset(io.Discard)
+			if err := s.emptyFile(); err != nil {
+				return err
+			}
+		}
+		return tempFailure(w.rows(rows))
+	})
+	if err != nil {
+		return err
+	}
+	s.Meta.Size, err = w.close()
+	return tempFailure(err)
+}
+
+func (s *Saved) emptyFile() error {
 	if _, err := s.state.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	if err := s.state.Truncate(0); err != nil {
-		return err
-	}
-	var w *stateWriter
-	var err error
-	s.First, s.reread = nil, nil
-	for q := firstPage(); ; {
-		q.Keep = s.reread != nil || !s.hasRoom()
-		resp, page, err := s.page(ctx, c, mode, q)
-		if err != nil {
-			return err
-		}
-		if s.First == nil {
-			id := fmt.Sprintf("%d-%d-%d", page.Term, page.Index, time.Now().UnixMilli())
-			s.First, s.Meta = resp, Meta{Version: Version, ID: id, Index: page.Index, Term: page.Term}
-			w = newStateWriter(s.state, page.Index)
-			if w.t.ttls, err = keyTTLs(ctx, c, mode); err != nil {
-				return err
-			}
-		}
-		if page.Kept && s.reread == nil {
-			first := pageAt(q, []byte{catalog.FirstKey})
-			s.reread = func(to io.Writer) error { return s.copyPages(ctx, c, mode, first, w.t.ttls, to) }
-			w.w.Reset(io.Discard)
-			if err := s.state.Truncate(0); err != nil {
-				return err
-			}
-		}
-		if err := w.rows(page.Records); err != nil {
-			return fmt.Errorf("failed to write temp snapshot file: %w", err)
-		}
-		if page.Next == nil {
-			break
-		}
-		q = pageAt(q, page.Next)
-	}
-	if s.Meta.Size, err = w.close(); err != nil {
+	return s.state.Truncate(0)
+}
+
+func tempFailure(err error) error {
+	if err != nil {
 		return fmt.Errorf("failed to write temp snapshot file: %w", err)
 	}
 	return nil
 }
 
-func (s *Saved) page(ctx context.Context, c Cluster, mode wire.Consistency, q *catalog.SnapshotQuery) (*wire.Response,
-	*catalog.SnapshotPage, error) {
-	resp := c.Do(ctx, &wire.Request{Read: &wire.Read{Query: q, Consistency: mode}})
-	if resp.Code != wire.OK {
-		return nil, nil, &RequestError{resp}
-	}
-	page, ok := resp.Answer.Value.(*catalog.SnapshotPage)
-	if !ok || s.First != nil && page.Index != s.Meta.Index {
-		return nil, nil, errOtherVersion
-	}
-	return resp, page, nil
-}
-
 // copyPages writes the state of a snapshot that was kept.
-func (s *Saved) copyPages(ctx context.Context, c Cluster, mode wire.Consistency, q *catalog.SnapshotQuery,
-	ttls map[string]*catalog.KeyTTL, to io.Writer) error {
-	w := newStateWriter(to, s.Meta.Index)
-	for w.t.ttls = ttls; q.Cursor != nil; {
-		_, page, err := s.page(ctx, c, mode, q)
-		if err == nil {
-			err = w.rows(page.Records)
-		}
-		if err != nil {
-			return err
-		}
-		q = pageAt(q, page.Next)
+func copyPages(ctx context.Context, p *pages, ttls map[string]*catalog.KeyTTL, to io.Writer) error {
+	w := newStateWriter(to, p.first.Index)
+	w.t.ttls = ttls
+	if err := p.each(ctx, []byte{catalog.FirstKey}, []byte{catalog.LastKey}, w.rows); err != nil {
+		return err
 	}
 	_, err := w.close()
 	return err
 }
 
-// keyTTLs reads the TTLs of keys, which come with these in an archive. The state may have changed since the first page.
-// Then a TTL is not that of the key in the page, and the key has none: its client has just written it, and will again.
-func keyTTLs(ctx context.Context, c Cluster, mode wire.Consistency) (map[string]*catalog.KeyTTL, error) {
-	resp := c.Do(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.KeyTTLsQuery{}, Consistency: mode}})
+// keyTTLs reads the TTLs of keys. An archive has each TTL in the record of its key, but their table comes after the keys.
+func keyTTLs(ctx context.Context, p *pages) (map[string]*catalog.KeyTTL, error) {
+	if !p.first.Kept && len(p.first.Next) > 0 {
+		return presentKeyTTLs(ctx, p)
+	}
+	byKey := map[string]*catalog.KeyTTL{}
+	from, to := catalog.KeyTTLKeys()
+	return byKey, p.rows(ctx, from, to, func(_, value []byte) error {
+		t, err := catalog.DecodeKeyTTL(value)
+		if err == nil {
+			byKey[t.Key] = t
+		}
+		return err
+	})
+}
+
+// presentKeyTTLs is for servers before concord.5, which close a snapshot with its last page, so that a reader cannot go
+// back to the keys. A key that was written since the first page loses its TTL.
+func presentKeyTTLs(ctx context.Context, p *pages) (map[string]*catalog.KeyTTL, error) {
+	resp := p.c.Do(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.KeyTTLsQuery{}, Consistency: p.mode}})
 	if resp.Code != wire.OK {
 		return nil, &RequestError{resp}
 	}
@@ -217,6 +221,7 @@ func keyTTLs(ctx context.Context, c Cluster, mode wire.Consistency) (map[string]
 // Write writes the archive, once. The context and the cluster of Save must still work.
 func (s *Saved) Write(w io.Writer) error {
 	if s.reread != nil {
+		defer s.endReading()
 		state, to := io.Pipe()
 		written := make(chan error)
 		go func() {

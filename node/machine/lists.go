@@ -25,6 +25,10 @@ const maxWindowBytes = 32 << 20
 // has time while little is written, and an open list keeps only so much on the disk.
 const maxIdle = 8
 
+// finishedIdle is the age of a list or a save whose last page was read. That page may have to be read again, so it
+// outlasts one flush.
+const finishedIdle = maxIdle - 1
+
 // ErrListGone says that the server no longer holds a list whose next page a client wants.
 var ErrListGone = errors.New("the server no longer holds this list: read it again from the beginning")
 
@@ -173,7 +177,7 @@ func (s *lists) read(l *list, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if last {
-		l.idle, l.order = maxIdle, 0
+		l.idle, l.order = finishedIdle, 0
 		return
 	}
 	s.last++

@@ -65,6 +65,7 @@ func TestListsEnd(t *testing.T) {
 	}
 	require.NoError(t, read("a", ""))
 	require.NoError(t, read("a", "k2"))
+	g.Flush()
 	require.NoError(t, read("a", "k2"), "the page may be lost on its way")
 	_, _, err := g.Read(&catalog.KVListQuery{View: "a", From: "k2"})
 	require.ErrorIs(t, err, ErrListGone, "another client")

@@ -301,8 +301,6 @@ func TestSavesAreBounded(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want.index, a.Value.(*catalog.SnapshotPage).Index)
 	require.NotEmpty(t, a.Value.(*catalog.SnapshotPage).Records)
-	_, _, err = m.Read(&catalog.SnapshotQuery{ID: "whole", Cursor: next})
-	require.ErrorIs(t, err, ErrSnapshotGone, "the last page ended it")
 	fill2 := func(id string) {
 		m.sending.mu.Lock()
 		defer m.sending.mu.Unlock()

@@ -7,14 +7,21 @@ import (
 	"concord/catalog"
 )
 
-// maxSaves bounds the snapshots that are held for archives. The one whose last read is longest ago makes room.
-const maxSaves = 4
+// maxSaves bounds the snapshots that are held for saves, restores and the ACL replication of secondary datacenters. A
+// finished snapshot makes room first, and else the snapshot whose last read is longest ago.
+const maxSaves = 64
 
-// readPage reads a page of a snapshot of the catalog, which stays the same while other pages are read.
+// readPage reads a page of a snapshot of the catalog, which stays the same while other pages are read. A read may be
+// discarded or its response lost, so no page closes the snapshot.
 func (m *Machine) readPage(q *catalog.SnapshotQuery) (catalog.Answer, uint64, error) {
 	m.sending.mu.Lock()
 	defer m.sending.mu.Unlock()
 	to := target{save: q.ID}
+	if q.Releases() {
+		m.sending.close(to)
+		index := m.readers.Load().index(m.Index())
+		return catalog.Answer{Value: &catalog.SnapshotPage{Index: index}, Index: index}, index, nil
+	}
 	if len(q.Cursor) == 0 {
 		if err := m.beginSending(to); err != nil {
 			return catalog.Answer{}, 0, err
@@ -35,8 +42,7 @@ func (m *Machine) readPage(q *catalog.SnapshotQuery) (catalog.Answer, uint64, er
 	}
 	chunk, err = q.ForReader(chunk)
 	if next == nil && !q.Keep || err != nil {
-		s.snap.Close()
-		delete(m.sending.open, to)
+		s.idle, s.finished = finishedIdle, true
 	}
 	if err != nil {
 		return catalog.Answer{}, 0, err
@@ -46,35 +52,40 @@ func (m *Machine) readPage(q *catalog.SnapshotQuery) (catalog.Answer, uint64, er
 	return catalog.Answer{Value: page, Index: index}, index, nil
 }
 
-// closeIdleSaves gives the reader of an archive as long as that of a list.
-func (s *senders) closeIdleSaves() {
+// closeIdleSaves gives the reader of an archive as long as that of a list. Unless all is set, only finished saves age.
+func (s *senders) closeIdleSaves(all bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for to, o := range s.open {
-		if to.save == "" {
+		if to.save == "" || !all && !o.finished {
 			continue
 		}
 		if o.idle++; o.idle > maxIdle {
-			o.snap.Close()
-			delete(s.open, to)
+			s.close(to)
 		}
 	}
 }
 
-// boundSaves closes the save whose last read is longest ago, if there are too many besides the new one.
+// boundSaves closes a save, if there are too many besides the new one.
 func (s *senders) boundSaves(newest target) {
-	var oldest target
+	var first target
 	saves := 0
 	for t, o := range s.open {
 		if t.save == "" || t == newest {
 			continue
 		}
-		if saves++; oldest.save == "" || o.order < s.open[oldest].order {
-			oldest = t
+		if saves++; first.save == "" || o.yieldsBefore(s.open[first]) {
+			first = t
 		}
 	}
 	if saves >= maxSaves {
-		s.open[oldest].snap.Close()
-		delete(s.open, oldest)
+		s.close(first)
 	}
+}
+
+func (s *sender) yieldsBefore(other *sender) bool {
+	if s.finished != other.finished {
+		return s.finished
+	}
+	return s.order < other.order
 }

@@ -35,13 +35,22 @@ type sender struct {
 	line  lineage
 	idle  int    // how often the state was flushed since it was read from
 	order uint64 // when it was read from last
+	// finished tells that the last read was the end of a save, so it stays open only for a repetition of that read.
+	finished bool
+}
+
+// close closes the snapshot for a target, if there is one; the caller holds s.mu.
+func (s *senders) close(to target) {
+	if o := s.open[to]; o != nil {
+		o.snap.Close()
+		delete(s.open, to)
+	}
 }
 
 // closeAll closes all of them; the caller holds s.mu.
 func (s *senders) closeAll() {
-	for id, o := range s.open {
-		o.snap.Close()
-		delete(s.open, id)
+	for to := range s.open {
+		s.close(to)
 	}
 }
 
@@ -70,7 +79,7 @@ func (s *senders) use(to target) *sender {
 	o := s.open[to]
 	if o != nil {
 		s.last++
-		o.idle, o.order = 0, s.last
+		o.idle, o.order, o.finished = 0, s.last, false
 	}
 	return o
 }
@@ -100,9 +109,7 @@ func (m *Machine) beginSending(to target) error {
 	if err != nil {
 		return errors.Join(err, snap.Close())
 	}
-	if old := m.sending.open[to]; old != nil {
-		old.snap.Close()
-	}
+	m.sending.close(to)
 	if m.sending.open == nil {
 		m.sending.open = map[target]*sender{}
 	}
@@ -120,8 +127,7 @@ func (s *senders) closeIdle(sending []raft.ID) {
 			continue
 		}
 		if o.idle++; o.idle > 1 && !slices.Contains(sending, to.follower) {
-			o.snap.Close()
-			delete(s.open, to)
+			s.close(to)
 		}
 	}
 }

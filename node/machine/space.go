@@ -25,13 +25,23 @@ func (m *Machine) Usage() store.Usage { return m.onDisk().Usage() }
 // SetShort passes each measurement of the disk on to that store. One goroutine calls it, beside all others.
 func (m *Machine) SetShort(now time.Duration, short bool, room int64) {
 	m.onDisk().SetShort(short, room)
-	if m.idle.runs.Store(short); short && now >= m.idle.next {
-		m.idle.next = now + shortIdle/maxIdle
+	m.ageReaders(now, short)
+}
+
+// ageReaders also ends finished saves while the disk has room, because a quiet server may not flush for days.
+func (m *Machine) ageReaders(now time.Duration, short bool) {
+	if m.idle.runs.Store(short); now < m.idle.next {
+		return
+	}
+	m.idle.next = now + shortIdle/maxIdle
+	if short {
 		m.closeIdleReaders()
+	} else {
+		m.sending.closeIdleSaves(false)
 	}
 }
 
 func (m *Machine) closeIdleReaders() {
-	m.sending.closeIdleSaves()
+	m.sending.closeIdleSaves(true)
 	m.lists.closeIdle()
 }

@@ -42,7 +42,7 @@ func Save(m *machine.Machine) (*Archive, error) {
 	}
 }
 
-// addTTLs adds the TTLs of keys, which package archive also saves by a query of its own.
+// addTTLs adds the TTLs of keys. The state does not change during Save, so a query finds those of the pages.
 func (a *Archive) addTTLs(m *machine.Machine) error {
 	answer, _, err := m.Evaluate(&catalog.KeyTTLsQuery{})
 	ttls, _ := answer.Value.([]*catalog.KeyTTL)
