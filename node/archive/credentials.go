@@ -55,7 +55,7 @@ func (s *State) keepCredentials(ctx context.Context, c Cluster) error {
 	}
 	x.keepIssued(saved.([]*catalog.Token))
 	x.leaveOutRevoked(saved.([]*catalog.Token))
-	x.listRevived(saved.([]*catalog.Token))
+	s.revival = x.newRevival(saved.([]*catalog.Token))
 	if len(x.added) > 0 {
 		s.least = index + leap // the writes that come during the restore do not reach it, so it is the restore's index
 	}
@@ -82,8 +82,7 @@ type exchange struct {
 
 // newExchange reads what the cluster has, and also returns its index.
 func (s *State) newExchange(ctx context.Context, c Cluster) (*exchange, uint64, error) {
-	from, to := catalog.TokenKeys()
-	tokens, unread := present[*catalog.Token](ctx, c, from, to)
+	tokens, unread := presentTokens(ctx, c)
 	id, unnamed := clusterOf(ctx, c)
 	epoch, index, err := epochOf(ctx, c)
 	now, saved := clusterid.ID(id), clusterid.ID(s.Cluster)

@@ -201,3 +201,68 @@ func TestRestoreListsRevivedTokens(t *testing.T) {
 		require.NotContains(t, c.restore(t, backup, plain, all...), "revived")
 	}
 }
+
+// A restore takes long enough for an operator to revoke a token meanwhile.
+func TestRestoreListsTokensThatWereRevokedMeanwhile(t *testing.T) {
+	t.Parallel()
+	all := []string{"app-kept", "app-revoked", "agent-revoked"}
+	c := withTokens(t, "A", all...)
+	backup := c.save(t)
+	c.lose = func(req *wire.Request) *wire.Response {
+		if step, _ := wire.DecodeRestore(req.Command); step.Step == wire.RestoreChunk {
+			c.lose = nil
+			c.revoke(t, "app-revoked")
+			c.revoke(t, "agent-revoked")
+		}
+		return nil
+	}
+	report := c.restore(t, backup, &Credentials{OfAgent: begins("agent"), OfCluster: begins("none")}, all...)
+	require.Regexp(t, `"app-revoked" .*: the cluster did not have it`, report)
+	require.Regexp(t, `"agent-revoked" .*: the cluster did not have it`, report)
+	require.NotContains(t, report, "app-kept")
+}
+
+func TestRestoreWarnsIfItCannotReadTheTokensAgain(t *testing.T) {
+	t.Parallel()
+	c := withTokens(t, "A", "kept", "revoked")
+	backup := c.save(t)
+	c.revoke(t, "revoked")
+	sent := false
+	c.fail = func(req *wire.Request) *wire.Response {
+		step, _ := wire.DecodeRestore(req.Command)
+		if sent = sent || step.Step == wire.RestoreChunk; sent && req.Read != nil {
+			return &wire.Response{Code: wire.Busy, Err: "busy"}
+		}
+		return nil
+	}
+	report := c.restore(t, backup, &Credentials{OfAgent: begins("none"), OfCluster: begins("none")}, "kept", "revoked")
+	require.Regexp(t, `"revoked" .*: the cluster did not have it`, report)
+	require.Contains(t, report, "could not be read again (busy)")
+}
+
+func TestRestoreUnderWritesHasAllSafeguards(t *testing.T) {
+	t.Parallel()
+	c := withTokens(t, "A", "agent-old", "app-revoked")
+	exclude := func(prefixes string) {
+		write := &catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: "history", Name: "global",
+			Text: `{"Kind":"history","ExcludePrefixes":[` + prefixes + `]}`}}
+		require.NoError(t, catalog.Prepare(write))
+		require.Empty(t, c.do(write).Err)
+	}
+	exclude("")
+	c.fill(8, 150<<10)
+	backup := c.save(t)
+	exclude(`"secrets/"`)
+	c.revoke(t, "app-revoked")
+	c.issue(t, "agent-new")
+	c.beBusy(func() { c.put("key", "value") })
+	s, err := LoadFor(t.Context(), c, bytes.NewReader(backup), t.TempDir())
+	require.NoError(t, err)
+	defer s.Close()
+	s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("none"), Optional: true}
+	require.NoError(t, s.Restore(t.Context(), c))
+	require.ElementsMatch(t, []string{"agent-old", "agent-new", "app-revoked"}, c.tokens(t))
+	require.Contains(t, fmt.Sprint(s.Revived), "app-revoked")
+	require.Contains(t, fmt.Sprint(s.Replaced), `"secrets/": `+errExclusionKept.Error())
+	require.NotContains(t, fmt.Sprint(s.Replaced), "could not be read")
+}

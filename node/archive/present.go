@@ -19,6 +19,11 @@ func presentAddresses(ctx context.Context, c Cluster) ([]*catalog.VirtualAddress
 	return present[*catalog.VirtualAddresses](ctx, c, from, to)
 }
 
+func presentTokens(ctx context.Context, c Cluster) ([]*catalog.Token, error) {
+	from, to := catalog.TokenKeys()
+	return present[*catalog.Token](ctx, c, from, to)
+}
+
 var (
 	errExclusionKept = errors.New("its keys stay out of the history, although the snapshot does not exclude them")
 	errExclusionLost = errors.New("the snapshot's list is full, so the history now records these keys: " +

@@ -82,6 +82,7 @@ func (r *restore) run(ctx context.Context, s *State) error {
 	if err := cmp.Or(err, chunks.await(ctx, 0)); err != nil {
 		return err
 	}
+	s.listRevived(ctx, r.c)
 	return r.step(ctx, r.encode(end))
 }
 

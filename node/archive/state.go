@@ -27,6 +27,8 @@ type State struct {
 
 	l     *load
 	least uint64 // a lower bound for FirstIndex, which a restore sets if it keeps tokens
+
+	revival *revival // from keepCredentials until listRevived
 }
 
 // Load reads an archive into a store in dir (as Save does), and checks all of it. It asks no cluster.
