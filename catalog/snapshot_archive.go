@@ -106,6 +106,26 @@ func Needs(p Portable) uint8 {
 	return 0
 }
 
+// DropOrphans deletes the keys that are locked by those of the sessions that the state lacks, and returns their names.
+// Their holders may still be there, so the usual lock-delay follows. Call it before Settle, which would free such keys.
+func DropOrphans(txn Txn, sessions []string) (names []string, err error) {
+	a := applier{reader: reader{view: txn}, txn: txn, unwatched: true}
+	for _, id := range sessions {
+		if a.session(id) != nil {
+			continue
+		}
+		for _, held := range a.values(key(tableLocks, esc(id))) {
+			name := string(held[1:])
+			a.delete(key(tableKV, name))
+			a.endTTL(name)
+			a.moveLock(name, id, "")
+			a.addLockDelay(name, DefaultLockDelay)
+			names = append(names, name)
+		}
+	}
+	return names, a.err
+}
+
 // Settle ends the restoring of records into a state. It frees keys whose sessions did not come, after the usual
 // lock-delay, because their holders may still be there. Services without a virtual address of their own get one that no
 // other has. It also removes the indexes of topics. The restore of a state changes every topic, unless PastIndexes

@@ -23,6 +23,8 @@ import (
 type Survey struct {
 	// Missing are left out. Unusable are restored, but do not work.
 	Missing, Unusable archive.Faults
+	// Trimmed are checks that are restored without the fields that Concord does not store.
+	Trimmed archive.Faults
 	// Guarded work, but ACLs refuse the next registration of their kind without a further permission.
 	Guarded archive.Faults
 	// Unbound are auth methods that work only for JWTs without an audience, while Consul admits any audience.
@@ -38,8 +40,8 @@ type Survey struct {
 
 // Of surveys a state. Concord has accepted all that is in its own snapshots, so there it only tells what is missing.
 func Of(state *archive.State) *Survey {
-	s := &surveyor{Survey: Survey{Missing: state.Missing, Replaced: state.Replaced, datacenters: state.Datacenters(),
-		Revived: state.Revived, accessors: state.RevivedAccessors}, state: state}
+	s := &surveyor{Survey: Survey{Missing: state.Missing, Trimmed: state.Trimmed, Replaced: state.Replaced,
+		datacenters: state.Datacenters(), Revived: state.Revived, accessors: state.RevivedAccessors}, state: state}
 	if state.OfConsul() {
 		s.entries()
 		s.authMethods()
@@ -65,6 +67,7 @@ func (s *Survey) parts() []part {
 	return slices.DeleteFunc([]part{
 		{"Not restored:", "records of the snapshot were not restored", s.Missing},
 		{"Restored, but will not work:", "restored records will not work", s.Unusable},
+		{"Restored without some fields:", "restored checks have lost fields", s.Trimmed},
 		{"Restored, but new instances need another permission:", "new instances of restored proxies need mesh:write",
 			s.Guarded},
 		{"Restored, but logins may fail:", "restored auth methods need BoundAudiences", s.Unbound},

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -184,11 +183,15 @@ func appendStruct(p []byte, v reflect.Value) []byte {
 	return p
 }
 
-// decode reads a value into what v points to. It fails if a field that v does not have is not empty.
+// decode reads a value into what v points to. It fails if a field that v does not have is not empty. If all
+// such fields belong to checks, v is usable, and the error is a droppedFields.
 func decode(value []byte, v any) error {
 	d := decoder{Reader: msgpack.Reader{P: value}}
 	if d.value(reflect.ValueOf(v).Elem()); d.Err != nil {
 		return d.Err
+	}
+	if d.strange == nil && len(d.dropped) > 0 {
+		return d.dropped
 	}
 	return d.strange
 }
@@ -196,6 +199,7 @@ func decode(value []byte, v any) error {
 type decoder struct {
 	msgpack.Reader
 	strange error // the first strange field
+	dropped droppedFields
 }
 
 func (d *decoder) value(v reflect.Value) {
@@ -405,15 +409,10 @@ func (d *decoder) record(v reflect.Value) {
 		case i >= 0:
 			d.value(reach(to, fields[i].at))
 		default:
-			if d.strange == nil && d.Err == nil {
-				d.strange = fmt.Errorf("%w: %s", errStrange, name)
-			}
-			d.Skip(1)
+			d.skipStrange(v.Type(), name)
 		}
 	}
 }
-
-var errStrange = errors.New("Concord does not support its field")
 
 // behindNil tells whether a field belongs to an embedded structure that is not there.
 func behindNil(v reflect.Value, at []int) bool {

@@ -32,6 +32,10 @@ type load struct {
 	newest  uint64 // the greatest index of a record
 	needs   uint8  // what servers must know to have the records (catalog.Needs)
 	missing Faults
+	trimmed Faults
+	misses  int // of all kinds
+	// deleting has the IDs of the sessions whose end deletes their keys.
+	deleting map[string]bool
 	// intentions are those of Consul 1.8 and earlier, by their destination.
 	intentions map[string][]*intention
 	authority  authority
@@ -56,7 +60,8 @@ func newLoad(dir string) (*load, error) {
 	if err != nil {
 		return nil, errors.Join(err, keys.Close())
 	}
-	return &load{st: st, batch: st.NewBatch(), keys: keyFile{f: keys}, indexes: newIndexes()}, nil
+	return &load{st: st, batch: st.NewBatch(), keys: keyFile{f: keys}, indexes: newIndexes(),
+		deleting: map[string]bool{}}, nil
 }
 
 // TempStore opens an empty store in dir, of which nothing outlives the process.
@@ -88,16 +93,18 @@ func (l *load) add(t taken) error {
 	}
 	l.origin.note(r)
 	l.indexes.note(r)
+	l.noteSession(t)
 	l.consuls = l.consuls || t.isTableIndex()
 	l.addressed = l.addressed || r.Type == kindVirtualIP
 	if err != nil && r.Type == kindPolicy && len(all) == 1 {
 		l.policies = append(l.policies, all[0].(*catalog.Policy))
 		return nil
 	}
-	if err != nil {
+	if err != nil && !onlyDropped(err) {
 		l.miss(r.Type, r.title(), err)
 		return nil
 	}
+	misses := l.misses
 	for _, p := range all {
 		l.newest = max(l.newest, catalog.Newest(p))
 		l.agents.note(p)
@@ -107,6 +114,10 @@ func (l *load) add(t taken) error {
 		if err := l.restore(p, r.Type, r.title); err != nil {
 			return err
 		}
+	}
+	if err != nil && l.misses == misses {
+		l.indexes.miss(r.Type) // watchers have seen the fields
+		l.trimmed.Add(r.Kind(), r.title(), err)
 	}
 	if l.batch.Len() > batchBytes {
 		return l.commit()
@@ -129,6 +140,7 @@ func (l *load) restore(p catalog.Portable, kind byte, title func() string) error
 }
 
 func (l *load) miss(kind byte, title string, why error) {
+	l.misses++
 	l.indexes.miss(kind)
 	l.missing.Add(Record{Type: kind}.Kind(), title, why)
 }
@@ -146,7 +158,7 @@ func (l *load) finish(index uint64) error {
 	if l.newest > index {
 		return fmt.Errorf("%w: a record has index %d, above the snapshot's index %d", ErrCorrupt, l.newest, index)
 	}
-	if err := errors.Join(l.addPolicies(), l.addIntentions(), l.addAuthority(), l.markAgents()); err != nil {
+	if err := errors.Join(l.addPolicies(), l.addIntentions(), l.addAuthority(), l.markAgents(), l.dropOrphans()); err != nil {
 		return err
 	}
 	if err := errors.Join(catalog.KeepAddresses(l.batch, l.former), catalog.Settle(l.batch)); err != nil {

@@ -238,7 +238,8 @@ type registration struct {
 
 func takeRegistration(value []byte) ([]catalog.Portable, error) {
 	var r registration
-	if err := decode(value, &r); err != nil {
+	err := decode(value, &r)
+	if err != nil && !onlyDropped(err) {
 		return nil, err
 	}
 	var list []catalog.Portable
@@ -255,7 +256,7 @@ func takeRegistration(value []byte) ([]catalog.Portable, error) {
 			list = append(list, c)
 		}
 	}
-	return list, nil
+	return list, err
 }
 
 // mortal is a key with a TTL, which Consul does not have. It ignores the field.

@@ -15,6 +15,8 @@ type State struct {
 	Meta
 	// Missing are the records that Concord could not take.
 	Missing Faults
+	// Trimmed are the checks that Concord has taken without some fields.
+	Trimmed Faults
 	// Replaced says what Restore has made of settings of the replaced state that should outlast it.
 	Replaced Faults
 	// Revived names the first tokens that Restore has made valid again, and RevivedAccessors has all.
@@ -68,7 +70,7 @@ func loadState(archive io.Reader, dir string, former func() ([]*catalog.VirtualA
 	if err := l.finish(meta.Index); err != nil {
 		return nil, err
 	}
-	return &State{Meta: meta, Missing: l.missing, l: l}, nil
+	return &State{Meta: meta, Missing: l.missing, Trimmed: l.trimmed, l: l}, nil
 }
 
 // Close removes the store.

@@ -171,7 +171,8 @@ func (c *call) openSnapshot() (*os.File, error) {
 }
 
 func snapshotRestore(fs *flag.FlagSet) func(*call) error {
-	strict := fs.Bool("strict", false, "Change nothing, and exit with 2, if a record would be left out or would not work.")
+	strict := fs.Bool("strict", false,
+		"Change nothing, and exit with 2, if a record or a field would be left out, or a record would not work.")
 	return func(c *call) error {
 		f, err := c.openSnapshot()
 		if err != nil {
@@ -183,7 +184,7 @@ func snapshotRestore(fs *flag.FlagSet) func(*call) error {
 			if err != nil {
 				return fmt.Errorf("Error reading snapshot: %w", err)
 			}
-			if len(found.Missing)+len(found.Unusable) > 0 {
+			if len(found.Missing)+len(found.Trimmed)+len(found.Unusable) > 0 {
 				c.ui.Error("Nothing was changed, because of -strict. A restore would report:\n" + found.String())
 				return exit(2)
 			}

@@ -54,6 +54,9 @@ var rules = []rule{
 		func(d *datacenter) string { return list("may refuse logins", d.survey.Unbound) },
 		"Add the aud claim of your JWTs to BoundAudiences in Consul, before you migrate. Without it, Consul also admits " +
 			"JWTs that were issued for other applications."},
+	{"check-fields", doctor.Note,
+		func(d *datacenter) string { return list("would lose fields", d.survey.Trimmed) },
+		"The checks keep their status. No server uses these fields: make sure that no program of yours reads them."},
 	{"auto-config", doctor.Note, introduced,
 		"They keep their credentials if Concord uses the same data directory. A rollback needs new intro tokens."},
 	{"added-fields", doctor.Note,
