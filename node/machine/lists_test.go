@@ -39,6 +39,13 @@ func TestPagesAreOneMoment(t *testing.T) {
 				require.Equal(t, want.Index, a.Index)
 				require.Equal(t, want.Filtered, a.Filtered)
 			}
+			if q.From != "" { // a repeated first page begins the list again
+				g.write("k", []byte("between two reads of a page"))
+			}
+			g.Flush()
+			again, _, err := read()
+			require.NoError(t, err)
+			require.Equal(t, a, again)
 			got = append(got, a.Value.([]*catalog.DirEntry)...)
 			if q.From = a.Next; a.Next == "" {
 				break

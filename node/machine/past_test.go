@@ -190,3 +190,30 @@ func meshEntry(t *testing.T) catalog.Command {
 	require.NoError(t, catalog.Prepare(c))
 	return c
 }
+
+func TestPagesOfPastKeysCanBeReadTwice(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	g.apply(&catalog.TendHistory{Found: true})
+	g.chunkBytes = 1
+	for _, name := range []string{"k1", "k2", "k3"} {
+		g.write(name, []byte("old"))
+	}
+	q := catalog.PastQuery{Scope: catalog.KeyScope{Key: "k", Prefix: true}, At: catalog.Moment{Index: g.Index()}, View: "one"}
+	g.apply(&catalog.KVWrite{Op: catalog.KVDeleteTree, Key: "k"})
+	var names []string
+	for more := true; more; more = q.From != "" {
+		page, _, err := g.ReadFor(g.client, time.Now(), &q)
+		require.NoError(t, err)
+		g.write("k2", []byte("new"))
+		g.Flush()
+		again, _, err := g.ReadFor(g.client, time.Now(), &q)
+		require.NoError(t, err)
+		require.Equal(t, page.Value, again.Value)
+		for _, e := range again.Value.(*catalog.PastKeys).Entries {
+			names = append(names, e.Key)
+		}
+		q.From = again.Next
+	}
+	require.Equal(t, []string{"k1", "k2", "k3"}, names)
+}
