@@ -83,7 +83,7 @@ var commands = numbered("command", []Command{
 	SinceUndo: new(Undo),
 
 	SinceReplacements: nil, // EndTokens.ExpiredBy and TendHistory.Limit
-	SinceOwners:       nil, // no field: it changes which commands are permitted
+	SinceOwners:       nil, // no field: it changes which commands are permitted, and what a revert skips
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -100,6 +100,9 @@ const SinceReplacements = 60
 
 // SinceOwners is known to the servers that ask for the permission of every record that a command changes.
 const SinceOwners = 61
+
+// sinceEndedKeys is known to the servers whose revert of a prefix skips the keys that ended with their sessions.
+const sinceEndedKeys = SinceOwners
 
 // SinceHistoryLimit is known to the servers that heed TendHistory.Limit.
 const SinceHistoryLimit = SinceReplacements

@@ -3,11 +3,13 @@ package catalog
 import (
 	"bytes"
 	"encoding/binary"
+	"maps"
 	"slices"
 )
 
-// A revert needs the first and the last row of each of its keys. Finding them takes a scan of the keys' budget, during
-// which no other command is applied. So the leader's rehearsal scans, and the log entry names the rows (Origin.Rows).
+// A revert needs the first and the last row of each of its keys, and a deletion by the end of a session if there is one.
+// Finding them takes a scan of the keys' budget, during which no other command is applied. So the leader's rehearsal
+// scans, and the log entry names the rows (Origin.Rows).
 // They only save time: a server of an earlier release scans, and gets the same versions.
 //
 // Origin.Rows has varints: the index after which the rehearsal has scanned, the one up to which it has, and the queue,
@@ -41,9 +43,12 @@ func (r *reader) scanKeys(scope KeyScope, after uint64, fn func(*historyRow)) {
 func (p *past) locate(r *reader, h *history, scope KeyScope) string {
 	type rowAt [rowKeySize]byte
 	index := func(at *rowAt) uint64 { return binary.BigEndian.Uint64(at[2:]) }
-	ends := map[string]*[2]rowAt{}
+	ends, ended := map[string]*[2]rowAt{}, map[string]rowAt{}
 	if !p.untouched(r, scope) {
 		r.scanKeys(scope, p.index, func(row *historyRow) {
+			if row.endsWithSession() {
+				ended[row.text(textName)] = rowAt(row.key)
+			}
 			switch e := ends[string(row.texts[textName])]; {
 			case e == nil:
 				ends[row.text(textName)] = &[2]rowAt{rowAt(row.key), rowAt(row.key)}
@@ -54,7 +59,7 @@ func (p *past) locate(r *reader, h *history, scope KeyScope) string {
 			}
 		})
 	}
-	var rows []rowAt
+	rows := slices.Collect(maps.Values(ended))
 	for _, e := range ends {
 		rows = append(rows, e[:]...)
 	}

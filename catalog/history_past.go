@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/catalog/level"
 	"concord/internal/field"
 )
 
@@ -82,6 +83,9 @@ func (m Moment) text() string {
 // Indexed is a View that knows the index of its last command.
 type Indexed interface{ Index() uint64 }
 
+// Leveled is a View that knows the format level at which the next command is applied.
+type Leveled interface{ Format() (uint8, error) }
+
 // past is how the keys in a scope were at an index, as far as they have changed since.
 type past struct {
 	index    uint64
@@ -98,6 +102,8 @@ type pastVersion struct {
 	ttl         time.Duration
 	first, last uint64 // the indexes of that change, and of the key's last one
 	purged      bool
+	deleted     bool // that change was a deletion
+	ended       bool // that change or a later one was a deletion by the end of a session
 }
 
 // openPast finds the index of a moment, and tells why a scope is not known at it. now is the state's index. A client
@@ -160,12 +166,19 @@ func (p *past) add(row *historyRow) {
 		v = &pastVersion{first: lastIndex}
 		p.versions[name] = v
 	}
+	v.ended = v.ended || row.endsWithSession()
 	if v.last = max(v.last, row.index); row.index < v.first {
+		v.deleted = row.op == opDelete
 		v.first, v.record, v.ttl, v.purged = row.index, nil, time.Duration(row.number), row.flags&rowPurged != 0
 		if len(row.old) > 0 {
 			v.record = bytes.Clone(row.old)
 		}
 	}
+}
+
+// endsWithSession tells whether the row of a key is its deletion by the end of its session.
+func (r *historyRow) endsWithSession() bool {
+	return r.op == opDelete && string(r.texts[textCause]) == causeSessionEnded
 }
 
 // entry returns a key that has changed since; nil: it did not exist.
@@ -194,4 +207,15 @@ func (r *reader) index() uint64 {
 		return v.Index()
 	}
 	return lastIndex
+}
+
+// storedFormat is the format level of the state. A view that does not know it has the newest one, as in Apply.
+func (r *reader) storedFormat() uint8 {
+	v, ok := r.view.(Leveled)
+	if !ok {
+		return level.Newest
+	}
+	format, err := v.Format()
+	r.fail(err)
+	return format
 }

@@ -37,7 +37,7 @@ func (q *Rehearsal) run(r *reader) Answer            { return Answer{Value: q.re
 func (r *reader) rehearser(stage Txn, cmd Command, origin Origin) *applier {
 	a := &applier{reader: reader{view: stage}, txn: stage, index: r.index() + 1, unwatched: true, maxGraves: maxGraves,
 		graveBatch: graveBatch, recorder: recorder{origin: origin, cause: causeOf(cmd), rehearsing: true}}
-	a.origin.Limited = true
+	a.origin.Limited, a.format = true, r.storedFormat()
 	a.openHistory()
 	return a
 }

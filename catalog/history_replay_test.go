@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/catalog/level"
 	"concord/internal/prng"
 	"concord/internal/textfile"
 	"concord/store"
@@ -90,6 +91,7 @@ func TestCommandsLeaveTheStateThatConcord3Does(t *testing.T) {
 	var digests strings.Builder
 	for seed := range uint64(40) {
 		l, sum := &lavish{newRecorded(t), prng.New(seed)}, sha256.New()
+		l.format = level.Concord5 // later levels exclude that release, and change what a revert does
 		l.do(historyEntry(t, `,"MaxBytes":16384`))
 		add := func(lo, hi byte) {
 			require.NoError(t, l.store.Scan([]byte{lo}, []byte{hi}, func(k, v []byte) bool {

@@ -69,8 +69,10 @@ type Reverted struct {
 	Seen uint64 `json:",omitempty"`
 	// Created, Updated and Deleted count the keys that the revert changes.
 	Created, Updated, Deleted uint64
-	// Skipped counts the keys that an Undo leaves alone, because they have changed again.
+	// Skipped counts the keys that an Undo leaves alone, because they have changed again, and those of Ended.
 	Skipped uint64
+	// Ended counts the keys that a revert of a prefix does not bring back, because the end of a session has deleted them.
+	Ended uint64 `json:",omitempty"`
 	// Purged counts the keys that stay as they are, because their old values were purged.
 	Purged uint64 `json:",omitempty"`
 	// Irreversible tells that the history has no room for the revert's changes, so that it cannot be undone. It then needs
@@ -105,6 +107,8 @@ func (r *Reverted) Fields(c *field.Coder) {
 	c.Uint64(&r.Purged)
 	c.Rare()
 	c.Bool(&r.Irreversible)
+	c.Rare()
+	c.Uint64(&r.Ended)
 }
 
 // NeedsForce tells whether the revert destroys values that the history cannot bring back.
@@ -161,6 +165,11 @@ func (c *RevertKeys) plan(a *applier) ([]revertStep, *Reverted) {
 			out.add(name, "purged", &out.Purged)
 			continue
 		}
+		if c.Scope.Prefix && a.format >= sinceEndedKeys && p.endedWithSession(r, name) {
+			out.Ended++
+			out.add(name, "skip", &out.Skipped)
+			continue
+		}
 		step, refusal := p.step(r, name, out)
 		if refusal != nil {
 			return nil, &Reverted{Error: refusal}
@@ -200,6 +209,17 @@ func (c *RevertKeys) outdated(p *past, now uint64) *HistoryError {
 		}
 	}
 	return nil
+}
+
+// endedWithSession tells whether a key is missing because of the end of a session. It would come back without its lock,
+// so nothing would ever delete it again.
+func (p *past) endedWithSession(r *reader, name string) bool {
+	v := p.versions[name]
+	if !v.ended || r.hasKey(name) {
+		return false
+	}
+	then, _ := p.entry(r, name)
+	return then != nil && (then.Session != "" || !v.deleted) // else the session has held a later key with that name
 }
 
 // step returns the write that gives a key its past version, and counts it; nil: the key has that value.

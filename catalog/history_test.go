@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"concord/acl"
 	"concord/catalog/internal/some"
+	"concord/catalog/level"
 	"concord/store"
 )
 
@@ -20,7 +22,8 @@ import (
 type recorded struct {
 	require.TestingT
 	*machine
-	index uint64
+	index  uint64
+	format uint8 // 0: the newest
 }
 
 var dawn = time.Date(2026, 1, 31, 3, 0, 0, 0, time.UTC)
@@ -40,7 +43,7 @@ func (s *recorded) do(cmd Command) Result {
 
 func (s *recorded) from(m *machine, known *CommandCache, origin Origin, cmd Command) Result {
 	b := m.store.NewBatch()
-	result, _, err := ApplyFrom(b, s.index, origin, cmd, known)
+	result, _, err := ApplyAt(cmp.Or(s.format, level.Newest), b, s.index, origin, cmd, known)
 	require.NoError(s, err)
 	require.NoError(s, b.Commit(store.NoSync))
 	return result

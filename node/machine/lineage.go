@@ -57,11 +57,15 @@ func (l lineage) view(r store.Reader) catalog.View {
 	return r
 }
 
-// restoredView is a snapshot that knows the floor of its lineage.
+// restoredView is a snapshot that knows the floor of its lineage, and its format level.
 type restoredView struct {
 	*rangedView
 	floor uint64
+	whole store.Reader // has the machine's own keys, too
 }
+
+// Format implements catalog.Leveled.
+func (v restoredView) Format() (uint8, error) { return readNewest(v.whole) }
 
 // RestoreIndex implements catalog.Restored.
 func (v restoredView) RestoreIndex() uint64 { return v.floor }

@@ -393,7 +393,7 @@ func (m *Machine) look(read func(view catalog.View, index, floor uint64) error) 
 		return 0, err
 	}
 	applied = line.index(a.Index)
-	return applied, read(restoredView{m.ranges.over(line.view(snap), applied), line.floor}, applied, line.least)
+	return applied, read(restoredView{m.ranges.over(line.view(snap), applied), line.floor, snap}, applied, line.least)
 }
 
 // Flush begins to make the state durable. The function that it returns does the rest, and tells what the durable state

@@ -12,12 +12,11 @@ import (
 
 // readLevels sets Newest, which is at least level.Oldest, and Levels. Records in any table may have fields of that
 // number. If this release does not know it, the error is store.ErrNewer.
-func (a *Applied) readLevels(r store.Reader) error {
-	p, _, err := r.Get(keyNewest)
-	if err != nil {
+func (a *Applied) readLevels(r store.Reader) (err error) {
+	if a.Newest, err = readNewest(r); err != nil {
 		return err
 	}
-	if a.Newest = slices.Max(append(p, level.Oldest)); a.Newest > catalog.NewestCommand() {
+	if a.Newest > catalog.NewestCommand() {
 		return store.ErrNewer
 	}
 	p, found, err := r.Get(keyLevels)
@@ -28,6 +27,12 @@ func (a *Applied) readLevels(r store.Reader) error {
 		return fmt.Errorf("state: the format levels are unreadable: %w", err)
 	}
 	return checkTables(r)
+}
+
+// readNewest returns Applied.Newest of a state.
+func readNewest(r store.Reader) (uint8, error) {
+	p, _, err := r.Get(keyNewest)
+	return slices.Max(append([]byte{level.Oldest}, p...)), err
 }
 
 // recordLevels applies a wire.Levels. A malformed one has no effect, like any such command.

@@ -313,6 +313,9 @@ func (p *Past) reverted(before, s *State) error {
 	for _, name := range names(p.at(index), before, s) {
 		want, got := before.Keys[name], s.Keys[name]
 		reverts := out.Error == nil && has(c.Scope, name) && !slices.Contains(purged, name)
+		if c.Scope.Prefix && want == nil && out.Ended > 0 && p.endedWithSession(name, index, before) {
+			reverts = reverts && !slices.Contains(out.Keys, catalog.RevertedKey{Key: name, Op: "skip"})
+		}
 		known := !under(out.Excluded, name) && p.stillAt(name, c.Undo, before)
 		if index < before.Horizon && want == nil && (!known || under(p.excluded(index, s.Index), name)) {
 			known = got != nil // below the horizon, the history has forgotten what else became of a missing key
@@ -328,6 +331,18 @@ func (p *Past) reverted(before, s *State) error {
 		}
 	}
 	return nil
+}
+
+// endedWithSession tells whether a key that a session held has vanished since an index, and not by a write of keys.
+func (p *Past) endedWithSession(name string, index uint64, now *State) bool {
+	was := p.at(index).Keys[name]
+	for _, s := range p.between(index, now.Index) {
+		if _, written := s.Command.(*catalog.KVWrite); !written && was != nil && was.Session != "" && s.Keys[name] == nil {
+			return true
+		}
+		was = s.Keys[name]
+	}
+	return false
 }
 
 // announced checks that a revert says so if it destroys more than the keys' budget. The leader cannot know of settings

@@ -251,8 +251,11 @@ const effects = (plan, words) =>
     .flatMap((n, i) => (n ? [words[i] + " " + count(n, "key")] : []))
     .join(", ");
 
+const changedAgain = plan => plan.Skipped - (plan.Ended ?? 0);
+
 const skipped = plan =>
-  (plan.Skipped ? ` Skipped: ${count(plan.Skipped, "key")} that changed again since.` : "") +
+  (changedAgain(plan) ? ` Skipped: ${count(changedAgain(plan), "key")} that changed again since.` : "") +
+  (plan.Ended ? ` Skipped: ${count(plan.Ended, "key")} that the end of a session has deleted.` : "") +
   (plan.Purged ? ` Left out: ${count(plan.Purged, "key")} with a purged value.` : "");
 
 const refusals = {

@@ -155,3 +155,24 @@ func TestRevertDoesWhatItsDryRunSaid(t *testing.T) {
 		require.Contains(w, a.undo(dry), "0 created, 1 updated, 1 deleted")
 	})
 }
+
+func TestRevertSkipsKeyOfDeadWorker(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		_, a := w.recording(Spec{})
+		session := a.create("/v1/session/create", `{"Behavior":"delete"}`).ID
+		a.Put("/v1/kv/app/worker?acquire="+session, "192.0.2.1")
+		a.Put("/v1/kv/app/timeout", "30")
+		time.Sleep(time.Minute)
+		a.Put("/v1/kv/app/timeout", "oops")
+		a.Put("/v1/session/destroy/"+session, "")
+		dry := a.run("kv", "revert", "-to=30s", "-dry-run", "app/")
+		for _, out := range []string{dry, a.undo(dry)} {
+			require.Regexp(w, `skip    app/worker\n.* 0 created, 1 updated, 0 deleted.\nSkipped 1 key that the end of a session`, out)
+			require.NotContains(w, out, "changed again")
+		}
+		require.Equal(w, "app/timeout:30\n", a.run("kv", "get", "-recurse", "app/"))
+		a.run("kv", "revert", "-to=30s", "-exact", "app/worker")
+		require.Equal(w, "192.0.2.1", a.Get("/v1/kv/app/worker?raw"))
+	})
+}

@@ -106,9 +106,13 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 	}
 	c.ui.Output(fmt.Sprintf("%s %q %s: %d created, %d updated, %d deleted.", verdict, name, target, r.Created, r.Updated,
 		r.Deleted))
-	if r.Skipped > 0 {
+	if r.Skipped > r.Ended {
 		c.ui.Output(fmt.Sprintf("Skipped %s that changed again since. Within the retention, -to=%d reverts all later "+
-			"changes, too.", counted(r.Skipped, "key"), r.At))
+			"changes, too.", counted(r.Skipped-r.Ended, "key"), r.At))
+	}
+	if r.Ended > 0 {
+		c.ui.Output(fmt.Sprintf("Skipped %s that the end of a session has deleted. To bring such a key back for good, "+
+			"revert it alone with -exact.", counted(r.Ended, "key")))
 	}
 	if r.Purged > 0 {
 		c.ui.Warn(fmt.Sprintf("Left out %s: the old values were purged from the history, or too large for it.",
