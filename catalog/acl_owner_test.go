@@ -207,3 +207,13 @@ func TestOwnersOfChecks(t *testing.T) {
 		}
 	}
 }
+
+func TestSameNameComparesKeys(t *testing.T) {
+	t.Parallel()
+	names := []string{"", "s", "S", "ſ", "ss", "i", "İ", "ı", "k", "\u212a", "σ", "ς", "Σ", "\xff", "\xfe", "\ufffd", "s\x00"}
+	for _, a := range names {
+		for _, b := range names {
+			require.Equal(t, fold(a) == fold(b), sameName(a, b), "%q and %q", a, b)
+		}
+	}
+}

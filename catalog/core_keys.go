@@ -3,6 +3,8 @@ package catalog
 import (
 	"encoding/binary"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // The first byte of each key names its table. Keys with a first byte below 0x10 belong to the package that keeps the
@@ -93,7 +95,18 @@ func esc(name string) string {
 func fold(name string) string { return esc(strings.ToLower(name)) }
 
 // sameName tells whether two names have the same key. strings.EqualFold differs from that: it takes "ſ" for "s".
-func sameName(a, b string) bool { return a == b || fold(a) == fold(b) }
+// It stops at the first difference, because a client chooses the lengths.
+func sameName(a, b string) bool {
+	for a != "" && b != "" {
+		x, n := utf8.DecodeRuneInString(a)
+		y, m := utf8.DecodeRuneInString(b)
+		if x != y && unicode.ToLower(x) != unicode.ToLower(y) {
+			return false
+		}
+		a, b = a[n:], b[m:]
+	}
+	return a == b
+}
 
 // noService is the part that stands for the service of checks that have none.
 var noService = esc("")

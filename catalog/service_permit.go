@@ -85,11 +85,15 @@ func (a *applier) permitStoredCheck(by *Rights, node, id string) error {
 		return old.ServiceID == "" || !by.Allows(acl.Service, acl.Write, old.ServiceName)
 	}
 	if slices.ContainsFunc(a.checksNamed(fold(node), id), foreign) && a.permitNode(by, node, "") != nil {
-		return Deny(fmt.Sprintf("Permission denied: the check ID '%s' belongs to the node or to another service, "+
-			"which the token may not write: use another check ID, or first deregister that check with its owner's token", id))
+		return Deny(ForeignCheck(id) + " the node or to another service, which the token may not write: use another " +
+			"check ID, or first deregister that check with its owner's token")
 	}
 	return nil
 }
+
+// ForeignCheck begins the denial of a write whose check has the ID of another owner's check. Agents of other releases
+// recognise a check that has moved by this text, so it must not change.
+func ForeignCheck(id string) string { return "Permission denied: the check ID '" + id + "' belongs to" }
 
 // checksNamed returns the check of a node with an ID, and the check that the ID only looks like: servers of concord.6
 // end the sessions of "serfHealth" when the check "ſerfHealth" fails.

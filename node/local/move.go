@@ -67,7 +67,7 @@ func (l *State) blockMove(f *flight, why string) bool {
 	for i := range f.checks {
 		id := f.checks[i].CheckID
 		c := l.check(keyOf(id))
-		if c != nil && !c.evicted && c.group() == f.group && strings.Contains(why, "the check ID '"+id+"' belongs to") {
+		if c != nil && !c.evicted && c.group() == f.group && strings.Contains(why, catalog.ForeignCheck(id)) {
 			c.blocked = true
 			return true
 		}
