@@ -61,13 +61,18 @@ func (l *State) endMove(c *check) {
 	l.requeue(c.group())
 }
 
-// blockMove takes the denial of a write, and tells whether its reason is a check that another owner has in the catalog.
-// A result has only the text. The agent cannot rely on moved, because ACLs may hide that record from its full sync.
+// blockMove takes the denial of a write, and tells whether its reason is a check that has moved. A result has only the text.
+//
+// The agent must know of the former check, or a client could have it delete any check on this node with the agent's token.
+// Only its files are trusted without that, because ACLs may hide the former check from the full sync after a restart.
 func (l *State) blockMove(f *flight, why string) bool {
 	for i := range f.checks {
 		id := f.checks[i].CheckID
 		c := l.check(keyOf(id))
-		if c != nil && !c.evicted && c.group() == f.group && strings.Contains(why, catalog.ForeignCheck(id)) {
+		if c == nil || c.evicted || c.group() != f.group || !c.moved && !c.fromConfig {
+			continue
+		}
+		if strings.Contains(why, catalog.ForeignCheck(id)) {
 			c.blocked = true
 			return true
 		}

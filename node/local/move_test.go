@@ -113,32 +113,54 @@ func TestMoveWithoutTheAgentsToken(t *testing.T) {
 	require.Equal(t, "db", g.health().ServiceID)
 }
 
+// hideServices restarts the agent with a token that may write its node, and read no service.
+func (g *guardedCatalog) hideServices() {
+	rules := acl.NewRules()
+	rules.Add(acl.Node, "n1", acl.Rule{Policy: acl.MayWrite})
+	policy := catalog.Policy{ID: accessorOf("policy"), Name: "only-the-node", Compiled: rules}
+	require.Empty(g, g.apply(&catalog.WritePolicy{Create: true, Policy: policy}).Err)
+	g.revoke("agent")
+	g.grant("agent", catalog.Grants{Policies: []catalog.Link{{ID: policy.ID}}})
+	g.restart()
+}
+
 func TestMoveThatTheFullSyncCannotSee(t *testing.T) {
 	t.Parallel()
 	g := newMove(t)
 	g.configure("db", catalog.HealthPassing, "db", "web")
 	g.serve()
-	rules := acl.NewRules()
-	rules.Add(acl.Node, "n1", acl.Rule{Policy: acl.MayWrite})
-	policy := catalog.Policy{ID: accessorOf("policy"), Name: "only-the-node", Compiled: rules}
-	require.Empty(t, g.apply(&catalog.WritePolicy{Create: true, Policy: policy}).Err)
-	g.revoke("agent")
-	g.grant("agent", catalog.Grants{Policies: []catalog.Link{{ID: policy.ID}}})
-	g.restart()
+	g.hideServices()
 	g.configure("web", catalog.HealthPassing, "db", "web")
 	g.serve()
 	require.Equal(t, "web", g.health().ServiceID)
+}
+
+// The agent would never remove this check by itself, so it must not lend its token for that.
+func TestAClientEvictsNoCheckThatTheAgentDoesNotKnow(t *testing.T) {
+	t.Parallel()
+	g := newMove(t)
+	g.hideServices()
+	require.NoError(t, g.l.LoadConfigServices(g.now, []ServiceDefinition{{Name: "web", Token: tokenNamed("web")}}, nil))
+	g.serve()
+	require.Empty(t, g.apply(&catalog.Register{Node: "n1", SkipNodeUpdate: true, Service: &catalog.NodeService{Service: "db"},
+		Check: &catalog.HealthCheck{CheckID: "health", ServiceID: "db"}}).Err)
+	require.NoError(t, g.l.AddCheck(g.now, CheckDefinition{Name: "health", ServiceID: "web", TTL: time.Hour,
+		Token: tokenNamed("web")}))
+	g.advance(3 * time.Minute)
+	require.Equal(t, "db", g.health().ServiceID)
+	require.Contains(t, g.denials(), `check: the check "health"`)
 }
 
 // The servers deny an ID that looks like another owner's in the words of a move, but no deregistration helps.
 func TestDenialThatOutlastsTheEvictionIsReported(t *testing.T) {
 	t.Parallel()
 	g := newMove(t)
-	require.NoError(t, g.l.LoadConfigServices(g.now, []ServiceDefinition{{Name: "web", Token: tokenNamed("web")}},
-		[]CheckDefinition{{ID: "disk", TTL: time.Hour, Token: tokenNamed("node")}}))
+	web := []ServiceDefinition{{Name: "web", Token: tokenNamed("web")}}
+	checks := []CheckDefinition{{ID: "disk", TTL: time.Hour, Token: tokenNamed("node")},
+		{Name: "diſk", ServiceID: "web", TTL: time.Hour, Status: catalog.HealthPassing}}
+	require.NoError(t, g.l.LoadConfigServices(g.now, web, checks[:1]))
 	g.serve()
-	require.NoError(t, g.l.AddCheck(g.now, CheckDefinition{Name: "diſk", ServiceID: "web", TTL: time.Hour,
-		Status: catalog.HealthPassing}))
+	require.NoError(t, g.l.LoadConfigServices(g.now, web, checks))
 	g.advance(3 * time.Minute)
 	require.Len(t, g.denials(), 1)
 	require.Len(t, g.read(&catalog.NodeChecksQuery{Node: "n1"}).Value, 1)
