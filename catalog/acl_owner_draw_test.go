@@ -50,7 +50,7 @@ func (g careless) grants() grants {
 
 func (g careless) command() Command {
 	node, service := oneOf(g, carelessNodes...), oneOf(g, carelessServices...)
-	switch g.IntN(16) {
+	switch g.IntN(17) {
 	case 0, 1, 2, 3:
 		return g.register(node)
 	case 4:
@@ -74,6 +74,8 @@ func (g careless) command() Command {
 				Session: oneOf(g, "", oneOf(g, some.Sessions...))}})
 	case 14:
 		return &KVWrite{Op: KVLock, Key: oneOf(g, some.Keys...), Session: oneOf(g, some.Sessions...)}
+	case 15:
+		return &SetVirtualRanges{Ranges: VirtualRanges{IPv4: oneOf(g, "240.1.0.0/16", "240.2.0.0/16")}}
 	}
 	moved := Coordinate{Node: node, Coord: coordinate.New()}
 	moved.Coord.Vec[0] = float64(g.IntN(9)) / 100

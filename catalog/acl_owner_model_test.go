@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -130,10 +131,10 @@ func decodeRecord(t require.TestingT, k string, value []byte) (record any) {
 
 // judgement decides about the rows that one command has changed.
 type judgement struct {
-	by     grants
-	cmd    Command
-	nodes  map[string]string // the names of the nodes before the command, by their small letters
-	passed []rowVersion
+	by              grants
+	cmd             Command
+	nodes           map[string]string // the names of the nodes before the command, by their small letters
+	changed, passed []rowVersion
 }
 
 // owns tells whether the token may write the owner of a row. A table that is not listed has no writer.
@@ -232,10 +233,26 @@ var cascades = map[string]func(j *judgement, v rowVersion) bool{
 			return s.Name == c.Definition.SessionName && lower(s.Node) == lower(c.Node)
 		})
 	},
+	"an instance shows the virtual addresses that the ranges and gateways give it": func(j *judgement, v rowVersion) bool {
+		s, ok := v.record.(*NodeService)
+		return ok && slices.ContainsFunc(j.passed, func(w rowVersion) bool {
+			return w.key == string(virtualRangesKey) || w.key[0] == tableConfigEntries
+		}) && slices.ContainsFunc(j.changed, func(w rowVersion) bool {
+			return w.key == v.key && w.stored != v.stored && reflect.DeepEqual(withoutVirtual(*s), withoutVirtual(*w.record.(*NodeService)))
+		})
+	},
 	"the first token needs no token": func(j *judgement, v rowVersion) bool {
 		_, bootstrap := j.cmd.(*BootstrapACL)
 		return bootstrap && (v.key == string(aclStartKey) || v.key[0] == tableTokens && !v.stored)
 	},
+}
+
+func withoutVirtual(s NodeService) NodeService {
+	own := map[string]ServiceAddress{}
+	maps.Copy(own, s.TaggedAddresses)
+	maps.DeleteFunc(own, func(tag string, _ ServiceAddress) bool { return strings.HasPrefix(tag, "consul-virtual") })
+	s.TaggedAddresses, s.ModifyIndex = own, 0
+	return s
 }
 
 // passed tells whether a row of a type that has passed is as described.
@@ -249,6 +266,7 @@ func passed[T any](j *judgement, is func(*T, rowVersion) bool) bool {
 // unexplained returns the rows that the token does not own, and that follow from no row that has passed. It counts the
 // cascades.
 func (j *judgement) unexplained(rows []rowVersion, excused map[string]int) []rowVersion {
+	j.changed = slices.Clone(rows)
 	for left := -1; left != len(rows); {
 		left = len(rows)
 		rows = slices.DeleteFunc(rows, func(v rowVersion) bool {

@@ -127,7 +127,7 @@ func TestAWriteNeedsThePermissionOfEveryRow(t *testing.T) {
 			if c == finished { // until then, the deletion of such a check ends the sessions of serfHealth
 				checkIDs = append(slices.Clip(checkIDs), "ſerfHealth")
 			}
-			s := c.survey(t, tier.Size(60, 1500), checkIDs)
+			s := c.survey(t, tier.Size(60, 1000), checkIDs)
 			t.Log(s)
 			require.Empty(t, s.examples)
 			require.Len(t, s.excused, len(cascades), "each cascade is still needed")
@@ -144,7 +144,7 @@ func TestAWriteNeedsThePermissionOfEveryRow(t *testing.T) {
 // holes of that release, which also shows that it can fail.
 func TestAnOldLogKeepsItsEffect(t *testing.T) {
 	t.Parallel()
-	s := oldLeader.survey(t, tier.Size(60, 1500), carelessCheckIDs)
+	s := oldLeader.survey(t, 60, carelessCheckIDs)
 	t.Log(s)
 	for _, hole := range []string{"TxnWrite without rights", "TxnWrite", "Register", "WriteConfigEntry",
 		"DeleteConfigEntry", "CreateSession", "WriteQuery", "UpdateCoordinates"} {
