@@ -8,7 +8,7 @@ start() {
 put() { curl -sS -o response -w '%{http_code}' -H "X-Consul-Token: $1" -X PUT "http://127.0.0.1:8500/v1/$2" -d "$3"; }
 delete='[{"Check": {"Verb": "delete", "Check": {"Node": "n", "CheckID": "alive", "ServiceID": "absent"}}}]'
 
-# The changelog's protection until the leader is upgraded.
+# The changelog's protection until all servers are upgraded.
 start -hcl 'http_config { block_endpoints = ["/v1/txn"] }'
 [ "$(put anonymous txn "$delete")" = 403 ]
 kill $!
