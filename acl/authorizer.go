@@ -201,6 +201,19 @@ func (a *Authorizer) allowsAllIntentions(access Access) bool {
 	return others
 }
 
+// ReadsEachIntention tells whether the token may read the intentions of every service.
+func (a *Authorizer) ReadsEachIntention() bool {
+	n := a.rules.named[Service]
+	for _, rules := range []map[string]Rule{n.exact, n.prefix} {
+		for _, r := range rules {
+			if !a.grants(r.forIntentions(), Read) {
+				return false
+			}
+		}
+	}
+	return a.grants(a.prefixRule(Service, "").forIntentions(), Read)
+}
+
 // AllowsTree tells whether the token may write every key that begins with a prefix.
 func (a *Authorizer) AllowsTree(prefix string) bool { return a.allowsTree(prefix, Write) }
 

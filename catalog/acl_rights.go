@@ -135,6 +135,19 @@ func (r *Rights) NeedAll(kind acl.Resource, access acl.Access) error {
 	return r.lacks(kind, access, "")
 }
 
+// ReadsAll tells whether a list can hide nothing from the client. The prefix counts only for keys.
+func (r *Rights) ReadsAll(kind acl.Resource, prefix string) bool {
+	switch {
+	case kind == acl.Key:
+		return r.may.ReadsTree(prefix)
+	case kind == acl.Intentions:
+		return r.may.ReadsEachIntention()
+	case slices.Contains(acl.Scalars, kind):
+		return r.Allows(kind, acl.Read, "")
+	}
+	return r.NeedAll(kind, acl.Read) == nil
+}
+
 // NeedAny is Need for at least one thing of a kind.
 func (r *Rights) NeedAny(kind acl.Resource, access acl.Access) error {
 	if r.may.AllowsAny(acl.Need{Resource: kind, Access: access}) {

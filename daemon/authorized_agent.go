@@ -145,6 +145,13 @@ func (c *authorizedAgent) Self(ctx context.Context) (map[string]any, error) {
 	return c.agent.Self(ctx)
 }
 
+func (c *authorizedAgent) DNSDenial(ctx context.Context) (string, error) {
+	if err := c.needAgent(ctx, acl.Read); err != nil {
+		return "", err
+	}
+	return c.agent.dnsDenial(ctx)
+}
+
 func (c *authorizedAgent) SeesAll(ctx context.Context) error {
 	rights, err := c.rights(ctx)
 	if err != nil {

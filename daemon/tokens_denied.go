@@ -1,9 +1,13 @@
 package daemon
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 
+	"concord/acl"
+	"concord/catalog"
 	"concord/internal/telemetry"
 	"concord/node/local"
 )
@@ -33,6 +37,31 @@ func denialStats(denials []local.Denial) map[string]string {
 		stats["denied_token_"+string(role)] = strings.Join(parts, ", ")
 	}
 	return stats
+}
+
+// dnsDenial tells the doctor why the token for DNS can find no service. An instance also needs its node to be readable.
+func (a *Agent) dnsDenial(ctx context.Context) (string, error) {
+	if len(a.cfg.DNSAddrs) == 0 {
+		return "", nil
+	}
+	which, secret := "the anonymous token", ""
+	if t := a.tokens.now.Load(); t.DNS != "" {
+		which, secret = "the dns token", t.DNS
+	} else if t.Default != "" {
+		which, secret = "the default token", t.Default
+	}
+	rights, err := (&authorizedAgent{agent: a, token: a.fingerprintOf(secret)}).rights(ctx)
+	if denied := new(catalog.Denied); errors.As(err, &denied) {
+		return which + ", which does not exist or has expired", nil
+	} else if err != nil {
+		return "", err
+	}
+	for _, kind := range []acl.Resource{acl.Service, acl.Node} {
+		if rights.NeedAny(kind, acl.Read) != nil {
+			return fmt.Sprintf("%s, which may read no %s", which, kind), nil
+		}
+	}
+	return "", nil
 }
 
 func denialGauges(set telemetry.Set, denials []local.Denial) {

@@ -96,6 +96,9 @@ func authorizeToken(q *request) (any, error) {
 			return nil, err
 		}
 		out[i] = decision{p, rights.Allows(need.Resource, need.Access, p.Segment)}
+		if q.has("read-all") && need.Access == acl.Read {
+			out[i].Allow = rights.ReadsAll(need.Resource, p.Segment)
+		}
 	}
 	return out, nil
 }

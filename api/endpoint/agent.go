@@ -19,6 +19,8 @@ import (
 type self interface {
 	// Self is the body of /v1/agent/self.
 	Self(ctx context.Context) (map[string]any, error)
+	// DNSDenial says why the token for DNS can find no service; empty: it can, or the agent serves no DNS.
+	DNSDenial(ctx context.Context) (string, error)
 	// Version is the body of /v1/agent/version.
 	Version() map[string]any
 	// Votes tells whether this agent is a voter, and catches up with an index of the catalog soon.
@@ -44,7 +46,16 @@ type self interface {
 	SetToken(ctx context.Context, name string, secret func() (string, error)) error
 }
 
-func readSelf(q *request) (any, error)    { return q.agent().Self(q.ctx()) }
+// readSelf checks the token for DNS only on request, because a client agent may have to wait for a server.
+func readSelf(q *request) (any, error) {
+	self, err := q.agent().Self(q.ctx())
+	stats, _ := self["Stats"].(map[string]map[string]string)
+	if err == nil && stats["agent"] != nil && q.has("dns-token") {
+		stats["agent"]["dns_token"], err = q.agent().DNSDenial(q.ctx())
+	}
+	return self, err
+}
+
 func readHost(q *request) (any, error)    { return q.agent().Host(q.ctx()) }
 func readVersion(q *request) (any, error) { return q.agent().Version(), nil }
 

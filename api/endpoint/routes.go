@@ -139,7 +139,7 @@ var table = []row{
 	{"GET /v1/event/list?name", listEvents, reads(acl.Event), is(Blocking, Parkable, Hashed),
 		"Lists the recent user events that this agent has received", nothing, []userevent.Event{}},
 
-	{"GET /v1/agent/self", readSelf, reads(acl.Agent), is(ofAgent),
+	{"GET /v1/agent/self?dns-token", readSelf, reads(acl.Agent), is(ofAgent),
 		"Reads the configuration of this agent", nothing, object{}},
 	{"GET /v1/agent/version", readVersion, none, is(ofAgent), "Reads the version of this agent", nothing, object{}},
 	{"GET /v1/agent/ready?voter", readReadiness, none, is(ofAgent),
@@ -347,7 +347,7 @@ var table = []row{
 		"Shows the policy that a templated policy expands to", payload{"variables", catalog.TemplateVariables{}},
 		catalog.Policy{}},
 
-	{"POST /v1/internal/acl/authorize", needACLs(authorizeToken), none, ordinary,
+	{"POST /v1/internal/acl/authorize?read-all", needACLs(authorizeToken), none, ordinary,
 		"Checks which permissions a token has", payload{"permissions", []permission{}}, []decision{}},
 	{"GET /v1/internal/federation-states", listFederationStates, reads(acl.Operator), ordinary,
 		"Lists the mesh gateways of all datacenters", nothing, []*federationState{}},

@@ -56,6 +56,9 @@ func (x *exchange) method() string {
 // serve checks what the configuration allows, and serves the request between its two audit records.
 func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpoint.Resource, arg string) {
 	w.Header()["X-Consul-Default-Acl-Policy"] = s.policy // Consul's web UI shows nothing without it
+	if s.cfg.ACLs {
+		w.Header()["X-Concord-Acls"] = yes // the default policy is also "allow" without ACLs
+	}
 	route := e.Route(r.Method)
 	if r.Method == http.MethodHead && !e.Route(http.MethodGet).Is(endpoint.Streams) {
 		route = e.Route(http.MethodGet) // net/http leaves out the body

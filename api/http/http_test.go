@@ -71,6 +71,7 @@ func (f *fake) Token() string                                  { return "" }
 func (f *fake) Accessor(context.Context) string                { return "someone" }
 func (f *fake) MayTrace(context.Context) error                 { return f.blind }
 func (f *fake) PermissionsKey(context.Context) (string, error) { return "", nil }
+func (f *fake) DNSDenial(context.Context) (string, error)      { return "", nil }
 func (f *fake) Self(context.Context) (map[string]any, error)   { return map[string]any{"Config": 1}, nil }
 func (f *fake) SeesAll(context.Context) error                  { return f.blind }
 func (f *fake) Version() map[string]any                        { return map[string]any{"HumanVersion": "1"} }

@@ -63,6 +63,8 @@ var otherTopics = map[string]string{
 
 	"keys, whose remedy keyring_absent_test.go follows": "wan-key-differs",
 
+	"DNS, whose remedy acl_hidden_test.go follows": "dns-token-denied",
+
 	"the proxies": "proxy-rejects",
 	"the history": "history-short history-pattern history-off",
 }

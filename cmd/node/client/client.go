@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"concord/client"
@@ -28,6 +29,26 @@ type Client struct {
 	query          url.Values      // sent with every request
 	plain          bool            // see Plain
 	lifetime       context.Context // see Until; nil: unlimited
+	seen           *seen           // shared with the copies
+}
+
+// seen is what the responses so far have said about ACLs.
+type seen struct{ acls, filtered atomic.Bool }
+
+// HasACLs tells whether a response came from an agent with ACLs. One of concord.6 or earlier says so only if they deny
+// by default.
+func (c *Client) HasACLs() bool { return c.seen.acls.Load() }
+
+// Filtered tells whether a response has said that ACLs hide a part of it. None says that to the anonymous token.
+func (c *Client) Filtered() bool { return c.seen.filtered.Load() }
+
+func (s *seen) note(h http.Header) {
+	if h.Get("X-Concord-ACLs") == "true" || h.Get("X-Consul-Default-ACL-Policy") == "deny" {
+		s.acls.Store(true)
+	}
+	if h.Get("X-Consul-Results-Filtered-By-ACLs") == "true" {
+		s.filtered.Store(true)
+	}
 }
 
 // New returns a client of the agent that the options name.
@@ -49,7 +70,7 @@ func New(o Options) (*Client, error) {
 	// requests of this client.
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig, transport.DialContext = secure, dial
-	c := &Client{base: base, token: token, query: url.Values{},
+	c := &Client{base: base, token: token, query: url.Values{}, seen: new(seen),
 		http: &http.Client{Transport: transport, Timeout: 2 * time.Minute}}
 	c.user, c.password, _ = strings.Cut(o.Auth, ":")
 	for name, v := range map[string]string{"dc": o.Datacenter, "ns": o.Namespace, "partition": o.Partition} {
@@ -275,7 +296,11 @@ func (c *Client) send(ctx context.Context, via *http.Client, method, path string
 	if c.user != "" {
 		req.SetBasicAuth(c.user, c.password)
 	}
-	return via.Do(req)
+	resp, err := via.Do(req)
+	if err == nil {
+		c.seen.note(resp.Header)
+	}
+	return resp, err
 }
 
 // escaped is a path for a URL. A name in it must not lead to another place: `kv put ../agent/leave` made the agent

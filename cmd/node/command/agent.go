@@ -19,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/acl"
 	"concord/api/endpoint"
 )
 
@@ -114,6 +115,8 @@ func members(fs *flag.FlagSet) func(*call) error {
 		}
 		if len(all) == 0 && !*wan && *filter == "" && *segment == "_all" { // the agent itself is always one
 			c.ui.Warn("ACLs hide all members. Log in first: set CONSUL_HTTP_TOKEN or -token to a token with node:read.")
+		} else {
+			c.warnOfHidden("members", scope{kind: acl.Node})
 		}
 		all = slices.DeleteFunc(all, func(m member) bool { return !match.MatchString(memberStatus[m.Status]) })
 		if len(all) == 0 {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"concord/acl"
 )
 
 // maintVerbs: https://developer.hashicorp.com/consul/commands/maint
@@ -67,6 +69,7 @@ func (c *call) showMaintenance() error {
 	if err := c.api.Get("/v1/agent/checks", nil, &checks); err != nil {
 		return fmt.Errorf("Error getting checks: %w", err)
 	}
+	c.warnOfHidden("checks", scope{acl.Node, self.Config.NodeName}, scope{kind: acl.Service})
 	var blocks []string
 	for id, check := range checks {
 		if id == "_node_maintenance" {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"concord/acl"
 	"concord/config"
 )
 
@@ -64,14 +65,15 @@ func nodes(fs *flag.FlagSet) func(*call) error {
 				query.Set(name, v)
 			}
 		}
-		path := "/v1/catalog/nodes"
+		path, scopes := "/v1/catalog/nodes", []scope{{kind: acl.Node}}
 		if *service != "" {
-			path = "/v1/catalog/service/" + *service
+			path, scopes = "/v1/catalog/service/"+*service, append(scopes, scope{acl.Service, *service})
 		}
 		var found []catalogNode
 		if err := c.api.Get(path, query, &found); err != nil {
 			return fmt.Errorf("Error listing nodes: %w", err)
 		}
+		c.warnOfHidden("nodes", scopes...)
 		if *service != "" {
 			for i := range found {
 				found[i].Meta = found[i].NodeMeta
@@ -151,6 +153,7 @@ func (c *call) servicesOf(node string, meta pairs) (map[string][]string, error) 
 		if err := c.api.Get("/v1/catalog/services", query, &found); err != nil {
 			return nil, fmt.Errorf("Error listing services: %w", err)
 		}
+		c.warnOfHidden("services", scope{kind: acl.Service})
 		return found, nil
 	}
 	var n *struct {
@@ -162,6 +165,7 @@ func (c *call) servicesOf(node string, meta pairs) (map[string][]string, error) 
 	if err := c.api.Get("/v1/catalog/node/"+node, nil, &n); err != nil {
 		return nil, fmt.Errorf("Error listing services: %w", err)
 	}
+	c.warnOfHidden("services", scope{acl.Node, node}, scope{kind: acl.Service})
 	if n != nil {
 		for _, s := range n.Services {
 			found[s.Service] = append(found[s.Service], s.Tags...)

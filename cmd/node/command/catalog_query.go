@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"concord/acl"
 	"concord/catalog"
 	"concord/catalog/entry/entrytext"
 )
@@ -156,6 +157,7 @@ func listQueries(c *call) error {
 	if err := c.api.Get("/v1/query", nil, &all); err != nil {
 		return fmt.Errorf("Error listing prepared queries: %w", err)
 	}
+	c.warnOfHidden("prepared queries", scope{kind: acl.Query})
 	rows := [][]string{{"ID", "Name", "Service", "Template", "Session"}}
 	for _, q := range all {
 		rows = append(rows, []string{q.ID, q.Name, q.Service.Service, q.Template.Type, q.Session})
@@ -173,13 +175,14 @@ func executeQuery(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		var found struct {
-			Nodes      []*catalog.CheckServiceNode
-			Datacenter string
+			Nodes               []*catalog.CheckServiceNode
+			Service, Datacenter string
 		}
 		query := url.Values{"near": {*near}, "limit": {strconv.Itoa(*limit)}}
 		if err := c.api.Get("/v1/query/"+name+"/execute", query, &found); err != nil {
 			return fmt.Errorf("Error running the prepared query: %w", err)
 		}
+		c.warnOfHidden("instances", scope{kind: acl.Node}, scope{acl.Service, found.Service})
 		rows := [][]string{{"Node", "Datacenter", "Service ID", "Address", "Port"}}
 		for _, i := range found.Nodes {
 			address := i.Service.Address

@@ -153,6 +153,9 @@ func listConfig(fs *flag.FlagSet) func(*call) error {
 		if err := c.api.Get("/v1/config/"+f.kind, query, &all); err != nil {
 			return fmt.Errorf("Error listing config entries for kind %q: %w", f.kind, err)
 		}
+		if k, err := entry.Find(f.kind); err == nil && k.Read != "" {
+			c.warnOfHidden("config entries", scope{kind: k.Read})
+		}
 		for _, e := range all {
 			c.ui.Output(line(entry.Name(&e)))
 		}

@@ -209,16 +209,6 @@ func (c *call) warnOfGaps(p *historyPage, from moment) {
 	}
 }
 
-// anonymous tells whether ACLs are on, and neither the caller nor the agent supplies a token.
-func (c *call) anonymous() bool {
-	if c.api.Token() != "" {
-		return false
-	}
-	var self struct{ AccessorID string }
-	err := c.api.Get("/v1/acl/token/self", nil, &self)
-	return isStatus(err, http.StatusForbidden) || self.AccessorID == catalog.AnonymousID
-}
-
 // followFrom prints the changes after a page. It outlasts an outage, and ends if it would miss a change.
 func (l *historyListing) followFrom(p *historyPage) error {
 	l.query.Set("wait", "1m")

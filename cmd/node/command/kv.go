@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"concord/acl"
 	"concord/cmd/node/client"
 	"concord/internal/keyname"
 )
@@ -135,11 +136,19 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 		if err != nil && !notFound(err) {
 			return fmt.Errorf("Error querying Consul agent: %w", err)
 		}
+		if *recurse {
+			c.warnOfHiddenKeys(key)
+		}
 		for i := range found {
 			c.printPair(&found[i], *detailed, *encode, *recurse)
 		}
 		return nil
 	}
+}
+
+// warnOfHiddenKeys is about a prefix without its leading slash, which getKeys leaves out as a rule.
+func (c *call) warnOfHiddenKeys(prefix string) {
+	c.warnOfHidden("keys", scope{acl.Key, strings.TrimPrefix(prefix, "/")})
 }
 
 func (c *call) kvKeys(prefix, separator string, query url.Values) error {
@@ -149,6 +158,7 @@ func (c *call) kvKeys(prefix, separator string, query url.Values) error {
 	if _, err := c.getKeys(prefix, query, &names); err != nil && !notFound(err) {
 		return fmt.Errorf("Error querying Consul agent: %w", err)
 	}
+	c.warnOfHiddenKeys(prefix)
 	for _, n := range names {
 		c.ui.Output(line(n))
 	}

@@ -52,6 +52,9 @@ func (c *call) exportLive(prefix string, at moment) error {
 	p := c.progress("Reading the keys")
 	defer p.end()
 	body, err := c.followKeys(prefix, all)
+	if err == nil || notFound(err) {
+		c.warnOfHiddenKeys(prefix)
+	}
 	if notFound(err) {
 		c.ui.Output("[]")
 		return nil

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"concord/acl"
 	"concord/catalog"
 )
 
@@ -65,6 +66,7 @@ func listSessions(fs *flag.FlagSet) func(*call) error {
 		if err := c.api.Get(path, nil, &found); err != nil {
 			return fmt.Errorf("Error listing sessions: %w", err)
 		}
+		c.warnOfHidden("sessions", scope{acl.Session, *node})
 		rows := [][]string{{"ID", "Name", "Node", "TTL", "Behavior"}}
 		for _, s := range found {
 			rows = append(rows, []string{s.ID, s.Name, s.Node, s.TTL, s.Behavior})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"concord/acl"
 	"concord/api/endpoint"
 	"concord/catalog/entry/entrytext"
 	"concord/cmd/node/client"
@@ -313,6 +314,7 @@ func listIntentions(c *call) error {
 	if err := c.api.Get(intentionsPath, nil, &all); err != nil {
 		return fmt.Errorf("Failed to retrieve the intentions list: %w", err)
 	}
+	c.warnOfHidden("intentions", scope{kind: acl.Intentions})
 	if len(all) == 0 {
 		c.ui.Error("There are no intentions.")
 		return exit(2)

@@ -295,6 +295,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_agent":"its node (ACL not found)"},`),
 		"service-token-denied": one("a cannot use the check token to sync the check disk.", "/v1/agent/self",
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_check":"the check disk"},`),
+		"dns-token-denied": one("DNS at a finds no service: it uses the dns token, which may read no node.", "/v1/agent/self",
+			`"Stats":{`, `"Stats":{"agent":{"dns_token":"the dns token, which may read no node"},`),
 		"token-weak": one("a denies this token access to /v1/agent/members, so the diagnosis is incomplete.",
 			"/v1/agent/members", sound(t, "a")["/v1/agent/members"], "403"),
 	}

@@ -289,6 +289,7 @@ var rules = []rule{
 	refusedWritesRule,
 	keysFullRule,
 	serviceTokenRule,
+	dnsTokenRule,
 	{"service-degraded", Note, "Some instances of a service fail, and others are healthy.",
 		servicesThatAre(health.Degraded), nil,
 		"DNS returns only the healthy ones. Repair the check or the node that is named."},

@@ -118,6 +118,29 @@ var serviceTokenRule = rule{"service-token-denied", Note,
 		"'PROGRAM services register -token=SECRET FILE'. If it is in the agent's configuration, change its token there " +
 		"and run 'PROGRAM reload'. Register a separate check again, too; one of the node needs node:write."}
 
+// dnsTokenRule is a note, because many clusters with ACLs do not use DNS.
+var dnsTokenRule = rule{"dns-token-denied", Note,
+	"An agent that you named serves DNS with a token that may read no service, or no node.",
+	each(func(v *view) string {
+		if v.dnsToken == "" {
+			return ""
+		}
+		return fmt.Sprintf("DNS at %s finds no service: it uses %s.", v.name(), v.dnsToken)
+	}), nil,
+	"If you use DNS, create a token with 'PROGRAM acl token create -templated-policy=builtin/dns', and run " +
+		"'PROGRAM acl set-agent-token dns SECRET' at that agent. Put the secret into acl.tokens.dns, too, unless " +
+		"acl.enable_token_persistence is set. Whoever reaches the DNS port can then look up all services. If you do not " +
+		"use DNS, set ports.dns = -1, and restart the agent."}
+
+// readDNSToken returns why the token for DNS finds no service. An earlier release does not say.
+func readDNSToken(ctx context.Context, api API) string {
+	var checked self
+	if get(ctx, api, "/v1/agent/self", url.Values{"dns-token": {""}}, &checked) != nil {
+		return ""
+	}
+	return checked.Stats["agent"]["dns_token"]
+}
+
 // deniedTokens finds the tokens of some roles with which agents cannot sync.
 func deniedTokens(roles ...local.Role) func(*cluster) []string {
 	return func(c *cluster) (out []string) {

@@ -62,7 +62,8 @@ type view struct {
 	limits  []entry.RateLimit
 	history history
 	upgrade endpoint.Upgrade
-	// handshakes, clientLimits and unconfirmed stay empty at an agent of an earlier release.
+	// These four stay empty at an agent of an earlier release.
+	dnsToken     string // why it finds no service
 	unconfirmed  endpoint.Unconfirmed
 	handshakes   []endpoint.Handshake
 	clientLimits []entry.RequestLimit
@@ -173,6 +174,9 @@ func look(ctx context.Context, address string, api API) *view {
 	all.Go(func() { v.upgrade = readUpgrade(ctx, api, url.Values{}) })
 	if v.leader != "" {
 		all.Go(func() { v.unconfirmed = readUnconfirmed(ctx, api) })
+	}
+	if v.servesACLs() {
+		all.Go(func() { v.dnsToken = readDNSToken(ctx, api) })
 	}
 	var mu sync.Mutex
 	for path, to := range paths {
