@@ -115,6 +115,9 @@ func StartProduction(t testing.TB, o ProductionOptions) *Production {
 	}
 	p.Secondary.startClient()
 	p.Await()
+	for _, d := range p.Datacenters() {
+		UseIfWanted(t, ManagementToken, append([]*Agent{d.Client}, d.Servers...)...)
+	}
 	return p
 }
 

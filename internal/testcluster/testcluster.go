@@ -64,6 +64,7 @@ type Agent struct {
 	Token    string   // the ACL token of the test's requests and commands; empty: none
 	Under    []string // a command that runs the program, such as strace
 	t        testing.TB
+	use      use
 }
 
 // NewAgent prepares an agent on 127.0.0.1, with ports of its own, without starting it. A server whose configuration
@@ -123,6 +124,9 @@ func (p *Agent) Start() {
 }
 
 func (p *Agent) cleanup() {
+	if p.use.finish != nil { // the cleanup of a restarted agent comes before that of the load
+		p.use.finish()
+	}
 	p.Kill()
 	if p.Cmd != nil && p.t.Failed() {
 		p.t.Logf("--- log of %s\n%s", p.Name, p.Tail(10_000))
@@ -156,6 +160,7 @@ func (p *Agent) Try(method, path string, body any) (int, http.Header, []byte, er
 		}
 		r = bytes.NewReader(text)
 	}
+	defer p.besideRequest(method, path)()
 	header := http.Header{}
 	if p.Token != "" {
 		header.Set("X-Consul-Token", p.Token)
@@ -212,6 +217,7 @@ func (p *Agent) Run(args ...string) (string, int) {
 	p.t.Helper()
 	cmd := exec.Command(Program(p.t), args...)
 	cmd.Env = append(append(os.Environ(), "CONSUL_HTTP_ADDR="+p.HTTPAddr(), "CONSUL_HTTP_TOKEN="+p.Token), p.Env...)
+	defer p.besideCommand(args)()
 	out, err := cmd.CombinedOutput()
 	if err != nil && cmd.ProcessState == nil {
 		p.t.Fatal(err)
@@ -269,6 +275,7 @@ func startCluster(t testing.TB, server, client, program string, config map[strin
 		}
 		p.WaitFor(t, "the members", "/v1/agent/members", 4)
 	}
+	UseIfWanted(t, "", append([]*Agent{c.Client}, c.Servers...)...)
 	return c
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"concord/cmd/node/cli"
 	"concord/cmd/node/doctor"
+	"concord/internal/busy"
 	"concord/internal/version"
 )
 
@@ -63,6 +64,7 @@ func (a *Agent) listAs(token, command string) (out, warnings string, code int) {
 }
 
 func TestListsWarnOfWhatACLsHide(t *testing.T) {
+	busy.Excuse(t, "it compares whole lists")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := withListedRecords(w, Spec{ACL: true})

@@ -18,6 +18,7 @@ import (
 
 	"concord/ca"
 	"concord/catalog"
+	"concord/internal/busy"
 	"concord/internal/routecalls"
 )
 
@@ -78,6 +79,7 @@ func kubernetesConfig(w *World) string {
 
 // An export job reads with a token that sees no secrets, and an operator writes its files back.
 func TestAReadThatIsWrittenBackChangesNothing(t *testing.T) {
+	busy.Excuse(t, "it compares the whole state")
 	t.Parallel()
 	Run(t, func(w *World) {
 		s := &stage{Cluster: w.Cluster(stageSpec("dc1", 1, 0)), values: routecalls.Values{}}

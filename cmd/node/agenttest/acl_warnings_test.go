@@ -8,10 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/busy"
 	"concord/transport/network"
 )
 
 func TestACLsWarnOfWhatDeniesNothing(t *testing.T) {
+	busy.Excuse(t, "it counts the tokens that a restore revives")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := closedServer(w)

@@ -11,6 +11,7 @@ import (
 
 	"concord/catalog/level"
 	"concord/cmd/node/doctor"
+	"concord/internal/busy"
 )
 
 func TestAServerThatIsTooOldIsAddedAfterItsUpgrade(t *testing.T) {
@@ -104,6 +105,7 @@ func TestAForcedRevertWaitsForTheEndOfAnUpgrade(t *testing.T) {
 
 // A script that gates an upgrade on the doctor stops for a failed agent, but not for what the users run.
 func TestTheDoctorCanSkipServices(t *testing.T) {
+	busy.Excuse(t, "it needs a doctor that finds no busy client")
 	t.Parallel()
 	Run(t, func(w *World) {
 		c := w.Cluster(Spec{Servers: 1, Clients: 1, Encrypt: true})

@@ -107,6 +107,7 @@ func (a *Agent) TryStart() error {
 	if a.Running() {
 		return fmt.Errorf("%s is running already", a.Name)
 	}
+	a.noteRebuild()
 	rt, err := a.load()
 	if err == nil && (rt.Introduce || rt.JoinSecret != nil) {
 		ctx, cancel := context.WithTimeout(context.Background(), entryTimeout)

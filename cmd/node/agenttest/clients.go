@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -63,6 +64,7 @@ func (a *Agent) Do(timeout time.Duration, method, path, body string, headers ...
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}
+	defer a.w.besideRequest(method, path)()
 	begun := time.Now()
 	resp, err := a.HTTP.Do(req)
 	var text []byte
@@ -142,6 +144,7 @@ func (a *Agent) CLI(args ...string) (output string, code int) {
 func (a *Agent) command(ui cli.UI, args []string) (code int) {
 	host := &commandHost{Network: a.Host}
 	defer host.exit()
+	defer a.w.beside(slices.Contains(args, "snapshot") && slices.Contains(args, "restore"))()
 	return command.CommandsFor(client.Options{Network: host, Token: a.Token}, ui).Run(ui, "concord", "", args)
 }
 

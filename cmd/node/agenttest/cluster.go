@@ -154,6 +154,7 @@ func (c *Cluster) Start() *Cluster {
 		}
 	}
 	c.w.Within(3*time.Minute, "the cluster to be ready", c.Ready)
+	c.w.useIfWanted(slices.Concat(c.Clients, c.Servers)...)
 	return c
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/ca"
+	"concord/internal/busy"
 	"concord/internal/routecalls"
 )
 
@@ -195,6 +196,7 @@ func emptyTexts(c flagCase, all []*flag.Flag) (flags []string) {
 
 // This test is not parallel, because some commands write to the current directory.
 func TestEachFlagCounts(t *testing.T) {
+	busy.Excuse(t, "it compares the whole state")
 	t.Chdir(t.TempDir())
 	Run(t, func(w *World) {
 		s, untried := newFlagStage(w), flagsOfVerbs()

@@ -26,6 +26,7 @@ func closedServer(w *World) *Agent {
 	s.Config = append(s.Config, retryJoin(s.IP))
 	s.Start().awaitLog("file=" + filepath.Join(s.DataDir, "secure", "operator-token"))
 	s.Token = strings.TrimSpace(s.file("secure", "operator-token"))
+	w.useIfWanted(s)
 	return s
 }
 

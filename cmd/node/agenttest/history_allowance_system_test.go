@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/busy"
 )
 
 // The keys' budget of a smallHistory has room for nine such values.
@@ -30,6 +32,7 @@ func (a *Agent) fillSizeable(prefix string, n int, query string) {
 }
 
 func TestARevertThatCannotBeUndoneNeedsForce(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a, before := w.smallHistory()
@@ -57,6 +60,7 @@ func TestARevertThatCannotBeUndoneNeedsForce(t *testing.T) {
 
 // Both deletions fit into the budget. The undo of an undo is a write, which does not fit beside the reserved one.
 func TestAPrintedUndoHasForceIfItNeedsIt(t *testing.T) {
+	busy.Excuse(t, "it counts on the room that is left in a small history")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a, _ := w.smallHistory()
@@ -71,6 +75,7 @@ func TestAPrintedUndoHasForceIfItNeedsIt(t *testing.T) {
 }
 
 func TestThePrintedUndoOfKeysThatAreNotText(t *testing.T) {
+	busy.Excuse(t, "it counts on the room that is left in a small history")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a, _ := w.smallHistory()
@@ -84,6 +89,7 @@ func TestThePrintedUndoOfKeysThatAreNotText(t *testing.T) {
 
 // Each write replaces or deletes several times the keys' budget.
 func TestALargeWriteLeavesTheOtherRecords(t *testing.T) {
+	busy.Excuse(t, "it counts on the room that is left in a small history")
 	t.Parallel()
 	locked := func(a *Agent, behavior string) string {
 		a.Put("/v1/catalog/register",

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/busy"
 )
 
 // recording starts a server whose history is on, and returns a client agent of it.
@@ -40,6 +42,7 @@ func (a *Agent) fill(prefix string, n int) {
 }
 
 func TestVersionsAndReverts(t *testing.T) {
+	busy.Excuse(t, "it deletes all keys")
 	t.Parallel()
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{})

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/internal/busy"
 	"concord/internal/routecalls"
 )
 
@@ -44,6 +45,7 @@ var authorless = []string{
 // Every write names its caller in its records. An undo with the same token gives the former state, and the undo of that
 // the later one. Or it is refused with a reason, and changes nothing.
 func TestEveryWriteIsRecordedAndUndoneOrRefused(t *testing.T) {
+	busy.Excuse(t, "it compares all records of the history")
 	t.Parallel()
 	all := documentedRoutes(t)
 	reads := func(c routecalls.Call) bool { return strings.HasPrefix(c.Request, "GET") }

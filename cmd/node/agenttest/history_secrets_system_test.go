@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/busy"
 )
 
 // recordsValuesOf replaces a key, and tells whether the history has its old value.
@@ -28,6 +30,7 @@ func (a *Agent) runPrinted(out string) int {
 }
 
 func TestExclusionsOutlastARestore(t *testing.T) {
+	busy.Excuse(t, "it needs a restore that revives no token")
 	t.Parallel()
 	Run(t, func(w *World) {
 		c := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true})

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/busy"
 )
 
 // historyStream is the client of a stream with a read of the history.
@@ -72,6 +74,7 @@ func (s *historyStream) expect(from, to int) (next int) {
 }
 
 func TestStreamsSkipNoRecord(t *testing.T) {
+	busy.Excuse(t, "it compares all records of the history")
 	t.Parallel()
 	Run(t, func(w *World) {
 		c, a := w.recording(Spec{})
@@ -112,6 +115,7 @@ func TestStreamsSkipNoRecord(t *testing.T) {
 }
 
 func TestAnAgentThatStopsRepeatsNoRecord(t *testing.T) {
+	busy.Excuse(t, "it compares all records of the history")
 	t.Parallel()
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{})

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/internal/busy"
 )
 
 // lastRecord returns the newest record that a query selects, with all that it can have.
@@ -49,6 +50,7 @@ func (a *Agent) writesWith(secret string) bool {
 const writerPolicy = `{"Name":"writer","Rules":"key_prefix \"\" { policy = \"write\" }"}`
 
 func TestAnUndoMakesTokensWorkAgain(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true}).Clients[0]
@@ -139,6 +141,7 @@ func TestRecordsNameADeletedToken(t *testing.T) {
 }
 
 func TestADeregistrationHasItsDefinition(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := w.Cluster(Spec{Servers: 1}).Servers[0]

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/busy"
 )
 
 // sendBodies sends the bodies that an output has for the catalog, in their order.
@@ -22,6 +24,7 @@ func (a *Agent) sendBodies(output string) {
 }
 
 func TestServicesWithoutAnAgentAreRegisteredAgain(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{})
@@ -65,6 +68,7 @@ func TestServicesWithoutAnAgentAreRegisteredAgain(t *testing.T) {
 }
 
 func TestRecordsNameTheirLinks(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{ACL: true})
@@ -103,6 +107,7 @@ func TestARenamedInstanceHidesItsFormerOutput(t *testing.T) {
 }
 
 func TestShowOffersOnlyWhatWorks(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{})
@@ -149,6 +154,7 @@ func TestAPurgeFindsARenamedSubject(t *testing.T) {
 }
 
 func TestAStoppedImportCountsItsKeys(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := w.Cluster(Spec{Servers: 1}).Servers[0]

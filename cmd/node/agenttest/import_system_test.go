@@ -7,9 +7,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/busy"
 )
 
 func TestImportChecksTheWholeFileFirst(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys")
 	withServer(t, "", func(w *World, a *Agent) {
 		a.Put("/v1/kv/a", "1")
 		before := a.run("kv", "export")
@@ -38,6 +41,7 @@ func TestImportChecksTheWholeFileFirst(t *testing.T) {
 }
 
 func TestImportWarnsOfUnknownFields(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys")
 	withServer(t, "", func(w *World, a *Agent) {
 		out := a.run("kv", "import", `[{"key": "app/", "comment": "a folder"},
 			{"comment": "the port", "KEY": "app/port", "flag": 1, "value": "ODA=", "flags": 7}]`)
@@ -50,6 +54,7 @@ func TestImportWarnsOfUnknownFields(t *testing.T) {
 }
 
 func TestImportOfAResponseOfTheAPI(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys")
 	withServer(t, "", func(w *World, a *Agent) {
 		a.Put("/v1/kv/a?flags=3", "1")
 		a.Put("/v1/kv/empty", "")
@@ -61,6 +66,7 @@ func TestImportOfAResponseOfTheAPI(t *testing.T) {
 }
 
 func TestImportBringsBackAllThatWasExported(t *testing.T) {
+	busy.Excuse(t, "it deletes all keys")
 	withServer(t, "", func(w *World, a *Agent) {
 		a.store("v", "a/../b", "..", "../up/", ".", "/", "/a", "a//b", "a/./b", "a/b", " a ", "a?b#c%2F", "large/..", "z")
 		a.Put("/v1/kv/large/%2E%2E?flags=18446744073709551615", strings.Repeat("x", 512<<10))

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/busy"
 	"concord/sim/memnet"
 )
 
@@ -127,6 +128,7 @@ func TestInitialSnapshotSurvivesARestart(t *testing.T) {
 
 // A secondary has no token of its own, and cannot ask a primary that still runs Consul, or is down.
 func TestInitialSnapshotInASecondary(t *testing.T) {
+	busy.Excuse(t, "it counts all tokens")
 	t.Parallel()
 	Run(t, func(w *World) {
 		first := w.Cluster(Spec{Servers: 1, ACL: true})
@@ -151,6 +153,7 @@ func TestInitialSnapshotInASecondary(t *testing.T) {
 
 // A server that replaces a lost one may come from an image that still has the file.
 func TestInitialSnapshotSparesAClusterInUse(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys")
 	t.Parallel()
 	Run(t, func(w *World) {
 		c := w.Cluster(Spec{Servers: 3})

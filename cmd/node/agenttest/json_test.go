@@ -15,6 +15,7 @@ import (
 
 	"concord/cmd/node/cli"
 	"concord/cmd/node/command"
+	"concord/internal/busy"
 	"concord/internal/escape"
 )
 
@@ -113,6 +114,7 @@ func TestEveryCommandWithAJSONFlagHasACase(t *testing.T) {
 }
 
 func TestJSONOutputKeepsEveryClassOfCharacter(t *testing.T) {
+	busy.Excuse(t, "it takes the newest change for its own")
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := w.Cluster(Spec{Servers: 1, ACL: true, Config: "ports { grpc = 8502 }"}).Servers[0]

@@ -57,6 +57,7 @@ func (f *secureFleet) start() *secureFleet {
 	for _, s := range f.servers {
 		s.Token = strings.TrimSpace(first.file("secure", "operator-token"))
 	}
+	f.w.useIfWanted(f.servers...)
 	return f
 }
 

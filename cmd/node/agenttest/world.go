@@ -18,6 +18,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,9 @@ type World struct {
 	addresses int
 	authority *ca.Authority // nil until a cluster uses TLS
 	log       journal
+
+	mu   sync.Mutex
+	uses []*use
 }
 
 // Run runs a test in a new bubble. Then it stops all agents, and fails if a goroutine is left. A test that fails prints

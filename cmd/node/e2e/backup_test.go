@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/busy"
 	"concord/internal/testcluster"
 )
 
@@ -109,6 +110,7 @@ func refusesToRestore(t *testing.T, p *testcluster.Agent, file, why string) {
 
 // TestBackupsAtAgentsOfAllReleases has a new cluster, with all the records that concord.2 does not know.
 func TestBackupsAtAgentsOfAllReleases(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys, and saves at leaders of releases that fail beside writes")
 	t.Parallel()
 	programs, now, dir := programsOfAllReleases(t), len(earlierReleases), t.TempDir()
 	server := backupAgent(t, "server", programs[now], nil)
@@ -151,6 +153,7 @@ func TestBackupsAtAgentsOfAllReleases(t *testing.T) {
 
 // TestBackupsDuringAnUpgrade saves before and after an upgrade, and restores before and after the rollback.
 func TestBackupsDuringAnUpgrade(t *testing.T) {
+	busy.Excuse(t, "it compares the list of all keys, and saves at leaders of releases that fail beside writes")
 	t.Parallel()
 	programs, now := programsOfAllReleases(t), len(earlierReleases)
 	founded := filepath.Join(t.TempDir(), "founded.snap")

@@ -29,6 +29,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == loadArgument {
+		os.Exit(loadBesideAPage(os.Args[2:]))
+	}
 	if flag.Parse(); testing.Short() {
 		need.Show("skip\tall of e2e: -short starts no agents\n")
 		return
@@ -119,7 +122,7 @@ func keyValue(t *testing.T, c *testcluster.Cluster) {
 	require.Equal(t, "false", strings.TrimSpace(string(b.Must("PUT", "/v1/kv/dir/one?cas=1", "x"))))
 	require.Equal(t, "true", strings.TrimSpace(string(b.Must("PUT", fmt.Sprintf("/v1/kv/dir/one?cas=%d", one.ModifyIndex), "3"))))
 	require.Len(t, testcluster.Get[[]kvPair](c.Servers[1], "/v1/kv/dir?recurse"), 2)
-	require.Equal(t, []string{"dir/"}, testcluster.Get[[]string](c.Servers[2], "/v1/kv/?keys&separator=/"))
+	require.Equal(t, []string{"dir/"}, testcluster.Get[[]string](c.Servers[2], "/v1/kv/d?keys&separator=/"))
 	require.Equal(t, "3", string(c.Servers[2].Must("GET", "/v1/kv/dir/one?raw&consistent", nil)))
 	a.Must("DELETE", "/v1/kv/dir?recurse", nil)
 	status, header, _, err := b.Try("GET", "/v1/kv/dir/one", nil)

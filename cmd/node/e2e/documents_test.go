@@ -124,13 +124,12 @@ func TestDocuments(t *testing.T) {
 				b.line)
 			require.NotRegexp(t, comment, b.code, "%s:%d: move the comment into the text", page, b.line)
 		}
-		commands := script(all)
-		if commands == "" {
+		if script(all) == "" {
 			continue
 		}
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			runAlone(t, root, string(prelude)+commands)
+			runAlone(t, root, string(prelude)+scriptOfMode(t, page, all))
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/busy"
 	"concord/internal/routecalls"
 	"concord/internal/testcluster"
 )
@@ -73,7 +74,7 @@ var storedPaths = []string{"kv/app?recurse", "kv/%2F?recurse", "kv/names?recurse
 
 func storedAt(p *testcluster.Agent, path string) string {
 	_, _, out, err := p.Try("GET", "/v1/"+path, nil)
-	return indexes.ReplaceAllString(withoutUses(fmt.Sprintf("%s%v", out, err)), "")
+	return indexes.ReplaceAllString(withoutUses(fmt.Sprintf("%s%v", busy.Without(out), err)), "")
 }
 
 // stored are the answers to all of storedPaths.

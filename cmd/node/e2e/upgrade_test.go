@@ -113,6 +113,7 @@ func upgradeAndBack(t *testing.T, before, now string) {
 // useEveryRoute makes all calls but the one that ends the rollback. Those for other clusters are refused.
 func useEveryRoute(t *testing.T, routes *caller, l *traffic) {
 	t.Helper()
+	defer routes.agent.HoldLoad()() // some calls undo the newest change
 	calls, succeeded := withoutFinish(everyCall(t)), 0
 	for _, call := range calls {
 		restores := strings.HasPrefix(call.Request, "PUT /v1/snapshot")
