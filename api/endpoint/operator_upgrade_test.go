@@ -13,10 +13,9 @@ import (
 func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
 	t.Parallel()
 	for ofB, want := range map[string]struct{ phase, shown string }{
-		"concord.5":  {PhaseUpgrading, "concord.5"},
-		"concord.6":  {PhaseFinished, "concord.6"},
-		"concord.99": {PhaseFinished, "concord.99"},
-		"":           {PhaseFinished, "concord.5"},
+		"concord.5": {PhaseUpgrading, "concord.5"},
+		"concord.6": {PhaseFinished, "concord.6"},
+		"":          {PhaseFinished, "concord.5"},
 	} {
 		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.6", Version: "1.22.0+concord.6"},
 			{ID: "b", Release: ofB, Version: ofB}}}
@@ -25,6 +24,12 @@ func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
 		require.Equal(t, []string{want.phase, "concord.5", "concord.6", "", want.shown},
 			[]string{u.Phase, u.Format, u.Target, u.RollbackTo, u.Servers[1].Release}, ofB)
 	}
+
+	// A release that this agent does not know can share only the newest format.
+	u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.99", Version: "concord.99"}}}
+	u.addLevels(&wire.Upgrade{Level: level.Newest, Newest: level.Newest,
+		Servers: []wire.ServerLevel{{ID: "a", Level: level.Newest}}})
+	require.Equal(t, []string{PhaseFinished, "", "concord.99"}, []string{u.Phase, u.RollbackTo, u.Servers[0].Release})
 }
 
 func TestMembersInTheStatusOfAnUpgrade(t *testing.T) {
