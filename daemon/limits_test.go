@@ -112,7 +112,8 @@ func TestLimitsSpareTokenChecksAndReplication(t *testing.T) {
 		for q, passes := range map[catalog.Query]bool{
 			&catalog.RightsQuery{}: true, &catalog.TokensQuery{Secret: own}: true, &catalog.ACLChangesQuery{}: true,
 			&catalog.ConfigChangesQuery{}: true, &catalog.SnapshotQuery{ACLs: true}: true,
-			&catalog.TokensQuery{}: false, &catalog.TokensQuery{Secret: "other"}: false,
+			catalog.ReleaseSnapshot("id"): true,
+			&catalog.TokensQuery{}:        false, &catalog.TokensQuery{Secret: "other"}: false,
 			&catalog.TokensQuery{Secret: own, Expanded: true}: false, &catalog.SnapshotQuery{}: false,
 		} {
 			require.Equal(t, passes, l.take(&wire.Request{Token: own, Read: &wire.Read{Query: q}}) == nil, "%#v", q)
