@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// A revert needs the first and the last row of each of its keys, and a deletion by the end of a session if there is one.
-// Finding them takes a scan of the keys' budget, during which no other command is applied. So the leader's rehearsal
-// scans, and the log entry names the rows (Origin.Rows).
+// A revert needs the first and the last row of each of its keys, its first deletion, and its first deletion by the end of a
+// session. Finding them takes a scan of the keys' budget, during which no other command is applied. So the leader's
+// rehearsal scans, and the log entry names the rows (Origin.Rows).
 // They only save time: a server of an earlier release scans, and gets the same versions.
 //
 // Origin.Rows has varints: the index after which the rehearsal has scanned, the one up to which it has, and the queue,
@@ -43,11 +43,19 @@ func (r *reader) scanKeys(scope KeyScope, after uint64, fn func(*historyRow)) {
 func (p *past) locate(r *reader, h *history, scope KeyScope) string {
 	type rowAt [rowKeySize]byte
 	index := func(at *rowAt) uint64 { return binary.BigEndian.Uint64(at[2:]) }
-	ends, ended := map[string]*[2]rowAt{}, map[string]rowAt{}
+	ends, deleted, ended := map[string]*[2]rowAt{}, map[string]rowAt{}, map[string]rowAt{}
+	keepFirst := func(firsts map[string]rowAt, row *historyRow) {
+		if at, known := firsts[string(row.texts[textName])]; !known || row.index < index(&at) {
+			firsts[row.text(textName)] = rowAt(row.key)
+		}
+	}
 	if !p.untouched(r, scope) {
 		r.scanKeys(scope, p.index, func(row *historyRow) {
+			if row.op == opDelete {
+				keepFirst(deleted, row)
+			}
 			if row.endsWithSession() {
-				ended[row.text(textName)] = rowAt(row.key)
+				keepFirst(ended, row)
 			}
 			switch e := ends[string(row.texts[textName])]; {
 			case e == nil:
@@ -59,7 +67,7 @@ func (p *past) locate(r *reader, h *history, scope KeyScope) string {
 			}
 		})
 	}
-	rows := slices.Collect(maps.Values(ended))
+	rows := slices.AppendSeq(slices.Collect(maps.Values(deleted)), maps.Values(ended))
 	for _, e := range ends {
 		rows = append(rows, e[:]...)
 	}

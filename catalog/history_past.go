@@ -102,8 +102,8 @@ type pastVersion struct {
 	ttl         time.Duration
 	first, last uint64 // the indexes of that change, and of the key's last one
 	purged      bool
-	deleted     bool // that change was a deletion
-	ended       bool // that change or a later one was a deletion by the end of a session
+	deleted     uint64 // the index of its first deletion since
+	ended       uint64 // that of its first deletion by the end of a session
 }
 
 // openPast finds the index of a moment, and tells why a scope is not known at it. now is the state's index. A client
@@ -163,12 +163,16 @@ func (p *past) add(row *historyRow) {
 		if hasAnyPrefix(name, p.excluded) {
 			return
 		}
-		v = &pastVersion{first: lastIndex}
+		v = &pastVersion{first: lastIndex, deleted: lastIndex, ended: lastIndex}
 		p.versions[name] = v
 	}
-	v.ended = v.ended || row.endsWithSession()
+	if row.op == opDelete {
+		v.deleted = min(v.deleted, row.index)
+	}
+	if row.endsWithSession() {
+		v.ended = min(v.ended, row.index)
+	}
 	if v.last = max(v.last, row.index); row.index < v.first {
-		v.deleted = row.op == opDelete
 		v.first, v.record, v.ttl, v.purged = row.index, nil, time.Duration(row.number), row.flags&rowPurged != 0
 		if len(row.old) > 0 {
 			v.record = bytes.Clone(row.old)

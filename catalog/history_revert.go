@@ -215,11 +215,11 @@ func (c *RevertKeys) outdated(p *past, now uint64) *HistoryError {
 // so nothing would ever delete it again.
 func (p *past) endedWithSession(r *reader, name string) bool {
 	v := p.versions[name]
-	if !v.ended || r.hasKey(name) {
+	if v.ended == lastIndex || r.hasKey(name) {
 		return false
 	}
 	then, _ := p.entry(r, name)
-	return then != nil && (then.Session != "" || !v.deleted) // else the session has held a later key with that name
+	return then != nil && (then.Session != "" || v.deleted == v.ended) // else the session has held a later key with that name
 }
 
 // step returns the write that gives a key its past version, and counts it; nil: the key has that value.

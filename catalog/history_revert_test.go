@@ -43,6 +43,8 @@ func TestRevertOfTreeSkipsKeysThatEndedWithTheirSession(t *testing.T) {
 		"it exists again":        {[]Command{endA, write(KVSet, "worker", "")}, []RevertedKey{{"app/worker", "update"}}},
 		"a client deleted it, and a later key had its name": {
 			[]Command{write(KVDelete, "plain", ""), write(KVLock, "plain", idB), endB}, []RevertedKey{{"app/plain", "create"}}},
+		"a client changed and deleted it, and a later key had its name": {[]Command{write(KVSet, "plain", ""),
+			write(KVDelete, "plain", ""), write(KVLock, "plain", idB), endB}, []RevertedKey{{"app/plain", "create"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, at := withWorker(t)
