@@ -33,17 +33,24 @@ type Client struct {
 }
 
 // seen is what the responses so far have said about ACLs.
-type seen struct{ acls, filtered atomic.Bool }
+type seen struct{ acls, readAll, filtered atomic.Bool }
 
 // HasACLs tells whether a response came from an agent with ACLs. One of concord.6 or earlier says so only if they deny
 // by default.
 func (c *Client) HasACLs() bool { return c.seen.acls.Load() }
 
+// KnowsReadAll tells whether that agent heeds ?read-all. Consul and earlier releases ignore it.
+func (c *Client) KnowsReadAll() bool { return c.seen.readAll.Load() }
+
 // Filtered tells whether a response has said that ACLs hide a part of it. None says that to the anonymous token.
 func (c *Client) Filtered() bool { return c.seen.filtered.Load() }
 
 func (s *seen) note(h http.Header) {
-	if h.Get("X-Concord-ACLs") == "true" || h.Get("X-Consul-Default-ACL-Policy") == "deny" {
+	if h.Get("X-Concord-ACLs") == "true" {
+		s.acls.Store(true)
+		s.readAll.Store(true)
+	}
+	if h.Get("X-Consul-Default-ACL-Policy") == "deny" {
 		s.acls.Store(true)
 	}
 	if h.Get("X-Consul-Results-Filtered-By-ACLs") == "true" {

@@ -29,7 +29,7 @@ func (c *call) warnOfHidden(records string, scopes ...scope) {
 
 // readsAll asks the agent about the token's rules. Without a clear answer, it assumes that something is hidden.
 func (c *call) readsAll(scopes []scope) bool {
-	return !slices.ContainsFunc(scopes, func(s scope) bool {
+	return c.api.KnowsReadAll() && !slices.ContainsFunc(scopes, func(s scope) bool {
 		query, resource := url.Values{}, string(s.kind)
 		if s.kind == acl.Key || s.name == "" {
 			query.Set("read-all", "")
