@@ -213,7 +213,7 @@ func (r *reader) index() uint64 {
 	return lastIndex
 }
 
-// storedFormat is the format level of the state. A view that does not know it has the newest one, as in Apply.
+// storedFormat is the format level of the state. A view that does not know it has the newest level, as in Apply.
 func (r *reader) storedFormat() uint8 {
 	v, ok := r.view.(Leveled)
 	if !ok {

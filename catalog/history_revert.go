@@ -69,7 +69,7 @@ type Reverted struct {
 	Seen uint64 `json:",omitempty"`
 	// Created, Updated and Deleted count the keys that the revert changes.
 	Created, Updated, Deleted uint64
-	// Skipped counts the keys that an Undo leaves alone, because they have changed again, and those of Ended.
+	// Skipped counts the keys that an Undo leaves alone, because they have changed again, and the keys in Ended.
 	Skipped uint64
 	// Ended counts the keys that a revert of a prefix does not bring back, because the end of a session has deleted them.
 	Ended uint64 `json:",omitempty"`

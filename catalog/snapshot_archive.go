@@ -106,7 +106,7 @@ func Needs(p Portable) uint8 {
 	return 0
 }
 
-// DropOrphans deletes the keys that are locked by those of the sessions that the state lacks, and returns their names.
+// DropOrphans deletes the keys that the given sessions hold, if the state lacks their session. It returns their names.
 // Their holders may still be there, so the usual lock-delay follows. Call it before Settle, which would free such keys.
 func DropOrphans(txn Txn, sessions []string) (names []string, err error) {
 	a := applier{reader: reader{view: txn}, txn: txn, unwatched: true}

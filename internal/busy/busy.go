@@ -1,4 +1,4 @@
-// Package busy turns the cluster of a test into one that is in use. It seeds a few thousand records, and then keeps
+// Package busy puts the cluster of a test to use. It seeds a few thousand records, and then keeps
 // writing keys with and without a TTL, services, checks, sessions and tokens. It needs only HTTP, so it serves real
 // processes and agents in virtual time.
 //
@@ -52,7 +52,7 @@ type Load struct {
 	mu       sync.Mutex
 	stopping bool
 	rush     int // rounds that need no pause
-	// restores counts those that have begun, and running those of them that have not ended.
+	// restores counts the restores that have begun, and running the restores that have not ended.
 	restores, running int
 	floods            int
 	floodErr          error
@@ -237,7 +237,7 @@ func (l *Load) Hold() (end func()) {
 	return func() { <-l.turn }
 }
 
-// Restore announces an operation that may replace the cluster's state by an earlier or an empty one. The first check
+// Restore announces an operation that may replace the cluster's state by an earlier or empty state. The first check
 // that begins after its end is the last that accepts this.
 func (l *Load) Restore() (end func()) {
 	if l == nil {

@@ -88,7 +88,7 @@ func (l *ledger) differences(want, found state) (all []string) {
 	return all
 }
 
-// survivors returns each choice of the recent writes that some restores can leave. One restore leaves those after it.
+// survivors returns each choice of the recent writes that some restores can leave. One restore leaves the later writes.
 // Of two, the second may bring back what was written after the first.
 func (l *ledger) survivors(restores int) (all [][]write) {
 	if restores == 1 {

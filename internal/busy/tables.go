@@ -56,7 +56,7 @@ func keys(name, folder, query string) table {
 	return table{name, write, read}
 }
 
-// list reads records, and returns the values of those that have an ID of this load.
+// list returns the values of the records that have an ID of this load.
 func list[T any](a *api, ctx context.Context, path string, of func(T) (id, value string)) (map[string]string, error) {
 	var all []T
 	err := a.get(ctx, path, &all)

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/go-metrics/datadog"
 )
 
-// sinks returns a sink for each program that gets metrics. Those of StatsD and statsite connect in the background, and
-// log their failures and retry by themselves.
+// sinks returns a sink for each program that gets metrics. The sinks of StatsD and statsite connect in the background,
+// and log their failures and retry by themselves.
 func (c Config) sinks() (out metrics.FanoutSink, err error) {
 	if c.Statsd != "" {
 		sink, err := metrics.NewStatsdSink(c.Statsd)

@@ -55,7 +55,7 @@ func (l *load) noteSession(t taken) {
 	}
 }
 
-// dropOrphans leaves out the keys of those sessions that are not restored.
+// dropOrphans leaves out the keys of the sessions that are not restored.
 func (l *load) dropOrphans() error {
 	keys, err := catalog.DropOrphans(l.batch, slices.Sorted(maps.Keys(l.deleting)))
 	for _, name := range keys {

@@ -26,7 +26,7 @@ func (x *exchange) related(saved []*catalog.Token) bool {
 	})
 }
 
-// revival compares the tokens that a restore brings with those of the cluster.
+// revival compares the tokens that a restore brings with the cluster's tokens.
 type revival struct {
 	restored, present []*catalog.Token
 }

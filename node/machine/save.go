@@ -66,7 +66,7 @@ func (s *senders) closeIdleSaves(all bool) {
 	}
 }
 
-// boundSaves closes a save, if there are too many besides the new one.
+// boundSaves closes a save, if there are too many besides the newest save.
 func (s *senders) boundSaves(newest target) {
 	var first target
 	saves := 0

@@ -44,7 +44,7 @@ func (c *call) readsAll(scopes []scope) bool {
 	})
 }
 
-// mayBeAnonymous tells whether the caller gives no token, or the secret of the anonymous one.
+// mayBeAnonymous tells whether the caller gives no token, or the secret of the anonymous token.
 func (c *call) mayBeAnonymous() bool { return c.api.Token() == "" || c.api.Token() == "anonymous" }
 
 // anonymous tells whether ACLs are on, and neither the caller nor the agent supplies a token.

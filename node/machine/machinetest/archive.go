@@ -42,7 +42,7 @@ func Save(m *machine.Machine) (*Archive, error) {
 	}
 }
 
-// addTTLs adds the TTLs of keys. The state does not change during Save, so a query finds those of the pages.
+// addTTLs adds the TTLs of keys. The state does not change during Save, so a query agrees with the pages.
 func (a *Archive) addTTLs(m *machine.Machine) error {
 	answer, _, err := m.Evaluate(&catalog.KeyTTLsQuery{})
 	ttls, _ := answer.Value.([]*catalog.KeyTTL)
