@@ -422,6 +422,14 @@
   reason: the catalog takes them for one ID, and must not alternate
   checked: a program that uses one spelling for each ID is not concerned
 
+- id: embedded-check-permission
+  section: Services and checks
+  subject: a check within a service's definition that has the ID of another owner's check; the check ID `serfHealth` at an agent
+  consul: replaces that check
+  concord: 403 without the permission for that owner; 400
+  reason: a token for one service must not remove the checks of others, or end the node's sessions
+  checked: a program that uses one owner for each check ID is not concerned
+
 - id: check-counters-stay
   section: Services and checks
   subject: the first result of an unchanged check after a reload or a second registration
@@ -543,11 +551,19 @@
 
 - id: service-name-case
   section: ACLs and login
-  subject: a rule that denies `web`, or an intention for `web`, and a service `Web`
+  subject: a rule that denies `web`, or an intention for `web`, and a service, node or prepared query `Web`, or a session on the node `Web`
   consul: does not apply
   concord: applies
   reason: the catalog treats them as one name
   checked: Nomad registers the names that its jobs choose, with the token that the binding rule gives for that name
+
+- id: stored-record-permission
+  section: ACLs and login
+  subject: a write to the catalog with the ID of another owner's check; a config entry or a node that is stored in another spelling
+  consul: needs the permission for the request's names
+  concord: also needs the permission for [the stored record](acl-rules.md#writes-that-replace-a-record)
+  reason: a token could replace a failing check, or the intentions, of another service
+  checked: a program that uses one spelling for each name, and one owner for each check ID, is not concerned
 
 - id: token-hash
   section: ACLs and login
