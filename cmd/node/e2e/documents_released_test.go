@@ -101,7 +101,8 @@ func TestReleasedCommandLines(t *testing.T) {
 	for program, pattern := range map[string]*regexp.Regexp{"concord": exampleLine, "sim": simLine} {
 		pageOf := map[string]string{}
 		for page, text := range m.pages {
-			for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+			joined := strings.ReplaceAll(text, "\\\n", "") // a line may be continued
+			for _, match := range pattern.FindAllStringSubmatch(joined, -1) {
 				pageOf[program+" "+strings.TrimSpace(match[1])] = page
 			}
 		}
