@@ -28,6 +28,7 @@ type aclPages struct {
 	key, value []byte // of the record at hand; no key: there is none
 	rest       []byte // of the page
 	cursor     []byte
+	index      uint64     // of the state that the pages show
 	last       bool       // there is no further page
 	grants     ACLChanges // the policies and roles so far
 }
@@ -48,7 +49,11 @@ func (c *ACLComparison) Add(theirs bool, page *SnapshotPage) {
 	if theirs {
 		p, c.Index = &c.theirs, page.Index
 	}
-	p.rest, p.cursor, p.last = page.Records, page.Next, len(page.Next) == 0
+	if p.cursor != nil && p.index != page.Index { // the request for the first page has arrived again, late
+		c.err = errors.New("the pages of policies, roles and tokens show different states")
+		return
+	}
+	p.rest, p.cursor, p.last, p.index = page.Records, page.Next, len(page.Next) == 0, page.Index
 	c.advance(p)
 	for c.err == nil && (c.theirs.key != nil || c.theirs.last) && (c.mine.key != nil || c.mine.last) {
 		if c.theirs.key == nil && c.mine.key == nil {

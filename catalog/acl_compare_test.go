@@ -49,6 +49,25 @@ func compared(t *testing.T, theirs, mine *machine) []*CopyACL {
 	return commands
 }
 
+func TestPagesOfDifferentStatesAreNotCompared(t *testing.T) {
+	t.Parallel()
+	m := newMachine()
+	m.apply(t, 1, &CopyACL{Part: true, ACLChanges: ACLChanges{Policies: []Policy{{ID: accessorOf(1), Name: "a"},
+		{ID: accessorOf(2), Name: "b"}}}})
+	for _, changing := range []bool{false, true} {
+		c := &ACLComparison{}
+		for theirs, cursor, more := c.Wants(); more; theirs, cursor, more = c.Wants() {
+			page := aclPage(m, cursor, 1)
+			if theirs == changing && cursor != nil {
+				page.Index++
+			}
+			c.Add(theirs, page)
+		}
+		_, err := c.Commands()
+		require.ErrorContains(t, err, "different states")
+	}
+}
+
 // A copy becomes the same in steps. At each of them a token may do what it could before, or what it can do in the end,
 // or nothing.
 func TestCopiesNeverAllowMore(t *testing.T) {

@@ -14,11 +14,12 @@ import (
 // Pages are a long list of keys of one moment. The server keeps that moment, and this agent asks for a page when its
 // client reads. So neither has the whole list in memory.
 type Pages struct {
-	of    *Call
-	what  catalog.Paged
-	at    string // the server
-	first []*catalog.DirEntry
-	next  string // the key with which the second page begins
+	of     *Call
+	what   catalog.Paged
+	at     string // the server
+	moment uint64
+	first  []*catalog.DirEntry
+	next   string // the key with which the second page begins
 }
 
 // pageRetry is the pause before a page is requested again.
@@ -29,7 +30,7 @@ func (c *Call) HasMorePages() bool { return c.reads.next != "" }
 
 // PagesOf returns the list whose first page the request has just read.
 func (c *Call) PagesOf(what catalog.Paged, first []*catalog.DirEntry) *Pages {
-	return &Pages{of: c, what: what, at: c.reads.server, first: first, next: c.reads.next}
+	return &Pages{of: c, what: what, at: c.reads.server, moment: c.reads.moment, first: first, next: c.reads.next}
 }
 
 // entriesOf returns the keys of a page.
@@ -79,11 +80,12 @@ func (p *Pages) read(from string) (*catalog.Answer, error) {
 	for begun := time.Now(); ; {
 		resp := p.ask(ctx, what)
 		if resp.Code == wire.OK {
-			// A server of an earlier release, started since at this address, responds with the whole list.
-			if list := entriesOf(resp.Answer); len(list) > 0 && list[0].Key == from {
+			// A server of an earlier release, started since at this address, responds with the whole list. A request
+			// for the first page that arrives again, late, makes the server keep a later moment.
+			if list := entriesOf(resp.Answer); len(list) > 0 && list[0].Key == from && resp.Applied == p.moment {
 				return resp.Answer, nil
 			}
-			resp = &wire.Response{Code: wire.Refused, Err: "the server has restarted"}
+			resp = &wire.Response{Code: wire.Refused, Err: "the server no longer has the state of the first page"}
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()

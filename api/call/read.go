@@ -13,6 +13,7 @@ type readState struct {
 	copies catalog.Copies // of the last result; nil: no other call shares it
 	next   string         // the key with which its next page begins; empty: there is none
 	server string         // the address of the server that has that page; empty: this one
+	moment uint64         // the index of the state that all its pages show
 
 	age      time.Duration // of the oldest result
 	combined bool          // see Combine
@@ -42,6 +43,7 @@ func (c *Call) ValueOf(resp *wire.Response) (any, error) {
 	}
 	c.NoteRead(resp)
 	c.reads.copies, c.reads.next, c.reads.server = resp.Answer.Copies, resp.Answer.Next, resp.From
+	c.reads.moment = resp.Applied
 	return resp.Answer.Value, nil
 }
 

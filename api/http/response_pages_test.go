@@ -86,6 +86,23 @@ func TestPages(t *testing.T) {
 	}
 }
 
+// The server begins the list again if the request for its first page arrives twice.
+func TestPagesOfDifferentStatesAreNotJoined(t *testing.T) {
+	t.Parallel()
+	backend := paged(t, 10, "none")
+	respond := backend.respond
+	backend.respond = func(req *wire.Request) *wire.Response {
+		resp := respond(req)
+		if req.Read.Query.(*catalog.KVListQuery).From >= "k2" {
+			resp.Applied++
+		}
+		return resp
+	}
+	w := httptest.NewRecorder()
+	New(Config{Config: inDC1}, backend, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest("GET", "/v1/kv/k?recurse", nil))
+	require.Equal(t, http.StatusInternalServerError, w.Code)
+}
+
 // A client of a long answer that reads nothing for a while keeps no other from getting one.
 func TestTurns(t *testing.T) {
 	t.Parallel()
