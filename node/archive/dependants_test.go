@@ -62,6 +62,13 @@ func TestCheckIsRestoredWithoutUnknownFields(t *testing.T) {
 	}
 }
 
+func TestServiceWithoutWeightsIsRestoredWithTheDefaults(t *testing.T) {
+	t.Parallel()
+	c, _ := restoreRecords(t, onNode("Service", object{"ID": "web", "Service": "web"}))
+	services := read[*catalog.NodeServices](t, c, &catalog.NodeServicesQuery{Node: "n"}).Services
+	require.Equal(t, &catalog.Weights{Passing: 1, Warning: 1}, services["web"].Weights)
+}
+
 func TestCheckOfMissingServiceIsOnlyListedAsMissing(t *testing.T) {
 	t.Parallel()
 	c, done := restoreRecords(t, onNode("Service", object{"ID": "web", "Service": "web", "Future": true}),

@@ -248,6 +248,7 @@ func takeRegistration(value []byte) ([]catalog.Portable, error) {
 			TaggedAddresses: r.TaggedAddresses, Meta: r.NodeMeta, Locality: r.Locality, RaftIndex: r.RaftIndex})
 	}
 	if r.Service != nil {
+		r.Service.Weights = cmp.Or(r.Service.Weights, &catalog.Weights{Passing: 1, Warning: 1})
 		list = append(list, &catalog.Instance{Node: r.Node, NodeService: *r.Service})
 	}
 	for _, c := range append(r.Checks, r.Check) {
