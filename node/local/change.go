@@ -80,7 +80,11 @@ func (f *flight) carry(c *check) {
 }
 
 func (l *State) serviceRemoval(f *flight, s *service) catalog.Command {
-	if !f.choose(&s.removal, l.tokensToRemove(f.group.id, l.members[f.group.id]...)) {
+	tokens := l.tokensToRemove(f.group.id, l.members[f.group.id]...)
+	if own, _ := l.serviceToken(s); l.claims.has(groupService, f.group.id) {
+		tokens = []string{own}
+	}
+	if !f.choose(&s.removal, tokens) {
 		return nil
 	}
 	f.definitions = l.definitions(f.group.id)
@@ -90,8 +94,15 @@ func (l *State) serviceRemoval(f *flight, s *service) catalog.Command {
 // removal returns the command that removes the first check that has to go.
 func (l *State) removal(f *flight, ids []key) catalog.Command {
 	for _, id := range ids {
-		if c := l.checks[id]; c != nil && c.deleted && c.flight == 0 && c.group() == f.group &&
-			f.choose(&c.attempts, l.tokensToRemove(keyOf(c.record.ServiceID), id)) {
+		c := l.checks[id]
+		if c == nil || !c.deleted || c.flight != 0 || c.group() != f.group {
+			continue
+		}
+		tokens := l.tokensToRemove(keyOf(c.record.ServiceID), id)
+		if own, _ := l.checkToken(c); l.claims.has(groupCheck, id) {
+			tokens = []string{own}
+		}
+		if f.choose(&c.attempts, tokens) {
 			f.removed = id
 			return l.deregistration("", c.record.CheckID)
 		}

@@ -98,6 +98,7 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	}
 	id := keyOf(def.ID)
 	c, before := l.checks[id], l.predecessorOf(id)
+	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig))
 	if c != nil {
 		c.moveTo(record.ServiceID)
 	}
@@ -226,6 +227,7 @@ func (l *State) dropCheck(id key) {
 func (l *State) purgeCheck(c *check) {
 	l.leaveService(c)
 	delete(l.checks, c.key())
+	l.endClaim(groupCheck, c.key())
 }
 
 // UpdateCheck takes a result of a check, from its runner or from a client that updates a TTL check. The error is a

@@ -81,6 +81,9 @@ func (l *State) agentDenied(message, why string) {
 // denied notes that the token of a write may not do it, so that the next token gets its turn. If none is left, the
 // write waits for the next full sync, because only an operator can allow it.
 func (l *State) denied(f *flight, why string) {
+	if f.group.kind == groupService && !f.removes() {
+		l.denyClaims(f)
+	}
 	moves := l.blockMove(f, why) // then nothing is wrong with the token
 	note := func(a *attempts, own string, role Role, message, kind string, id key) {
 		if a.denied = append(a.denied, f.token); f.token == own && !moves {

@@ -71,6 +71,7 @@ func (l *State) readDenied(why string) {
 
 func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 	for _, id := range sortedKeys(stored) {
+		l.endClaim(groupService, id)
 		if l.services[id] == nil && !(l.cfg.Server && id == catalog.ConsulServiceID) {
 			l.services[id] = &service{record: *stored[id], deleted: true}
 		}
@@ -103,6 +104,7 @@ func (l *State) compareChecks(list []*catalog.HealthCheck) {
 	for _, r := range list {
 		id := keyOf(r.CheckID)
 		stored[id] = r
+		l.endClaim(groupCheck, id)
 		if l.cfg.Server && r.ServiceID == catalog.ConsulServiceID {
 			l.sync.serverChecks = append(l.sync.serverChecks, id)
 		} else if l.checks[id] == nil && id != serfKey {

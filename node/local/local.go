@@ -59,6 +59,9 @@ type State struct {
 	persistDirty []persistKey          // in order, each once
 	persistSet   map[persistKey]uint64 // with the last change of a client (Note) that has touched each
 	out          Output
+
+	claims        claims
+	claimsChanged bool // the denied claims may differ from those on the disk
 }
 
 // key is the ID of a service or check without regard to case, as in the catalog.
@@ -140,7 +143,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) *State {
 		services: map[key]*service{}, checks: map[key]*check{}, members: map[key][]key{},
 		nodeChecks: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
 		exposing: map[key]exposing{}, running: map[key]CheckDefinition{}, runnersDirty: map[key]struct{}{},
-		persistSet: map[persistKey]uint64{}, unrestored: map[key]bool{},
+		persistSet: map[persistKey]uint64{}, unrestored: map[key]bool{}, claims: claims{},
 	}
 }
 
@@ -186,7 +189,7 @@ func (l *State) settle() {
 	if l.aliasesStale {
 		l.expose()
 	}
-	if l.out.ServicesChanged || !l.activeRivals().equal(l.ports.Active) {
+	if l.out.ServicesChanged || l.claimsChanged || !l.activeRivals().equal(l.ports.Active) {
 		l.savePorts()
 	}
 	l.refreshAliases()

@@ -69,7 +69,7 @@ func (l *State) blockMove(f *flight, why string) bool {
 	for i := range f.checks {
 		id := f.checks[i].CheckID
 		c := l.check(keyOf(id))
-		if c == nil || c.evicted || c.group() != f.group || !c.moved && !c.fromConfig {
+		if c == nil || c.evicted || c.group() != f.group || !c.moved && !c.fromConfig || l.claims.has(groupCheck, c.key()) {
 			continue
 		}
 		if strings.Contains(why, catalog.ForeignCheck(id)) {

@@ -18,10 +18,12 @@ type AssignedPorts struct {
 	Shared []int `json:"shared,omitempty"`
 	// Active depends on that order too, and decides which checks are exposed.
 	Active ActiveRivals `json:"active,omitzero"`
+	// Denied is here because no saved definition has it either.
+	Denied DeniedClaims `json:"denied,omitzero"`
 }
 
 func (p *AssignedPorts) empty() bool {
-	return len(p.Sidecars)+len(p.Exposed)+len(p.Active.Services)+len(p.Active.Checks) == 0
+	return len(p.Sidecars)+len(p.Exposed)+len(p.Active.Services)+len(p.Active.Checks) == 0 && p.Denied.equal(DeniedClaims{})
 }
 
 // portsID is the ID of the only record of the kind PersistPorts.
@@ -103,7 +105,9 @@ func (l *State) portForSidecar(s *ServiceDefinition, earlier, later []ServiceDef
 
 // savePorts has the assigned ports saved if they have changed.
 func (l *State) savePorts() {
-	p := AssignedPorts{Sidecars: map[string]int{}, Exposed: map[string]int{}, Active: l.activeRivals()}
+	p := AssignedPorts{Sidecars: map[string]int{}, Exposed: map[string]int{}, Active: l.activeRivals(),
+		Denied: l.claims.denied()}
+	l.claimsChanged = false
 	var taken portSet
 	if len(l.portless) > 0 {
 		taken = l.takenPorts(l.portless)
@@ -124,7 +128,7 @@ func (l *State) savePorts() {
 		p.Exposed[string(id)] = e.port
 	}
 	if old := l.ports; !maps.Equal(p.Sidecars, old.Sidecars) || !maps.Equal(p.Exposed, old.Exposed) ||
-		!slices.Equal(p.Shared, old.Shared) || !p.Active.equal(old.Active) {
+		!slices.Equal(p.Shared, old.Shared) || !p.Active.equal(old.Active) || !p.Denied.equal(old.Denied) {
 		l.ports = p
 		l.persist(persistKey{PersistPorts, portsID})
 	}

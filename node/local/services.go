@@ -128,6 +128,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	record := def.record()
 	id := keyOf(def.ID)
 	s := l.services[id]
+	l.noteDefinition(groupService, id, s == nil, fromConfig)
 	switch {
 	case s == nil:
 		s = &service{}

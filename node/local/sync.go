@@ -302,6 +302,7 @@ func (l *State) changed(f *flight, reply Reply) {
 	case reply.Err != nil:
 		l.failed(reply.Err)
 		return
+	case reply.Result.Denied && l.removesClaim(f):
 	case reply.Result.Denied:
 		l.denied(f, reply.Result.Err)
 		return
@@ -358,10 +359,12 @@ func (l *State) registered(f *flight) {
 		}
 		own, _ := l.serviceToken(s)
 		s.accepted(f.token, own)
+		l.endClaim(groupService, f.group.id)
 		l.log(LevelInfo, "Synced service", "service", f.group.id)
 	}
 	for i := range f.checks {
 		sent := &f.checks[i]
+		l.endClaim(groupCheck, keyOf(sent.CheckID))
 		if c := l.check(keyOf(sent.CheckID)); c != nil {
 			own, _ := l.checkToken(c)
 			c.accepted(f.token, own)
@@ -422,6 +425,7 @@ func (l *State) serviceRemoved(id key) {
 	}
 	if s.deleted {
 		delete(l.services, id)
+		l.endClaim(groupService, id)
 		return
 	}
 	s.inSync, s.absent, s.removal = false, true, attempts{}

@@ -121,7 +121,8 @@ func (l *State) tokensToRegister(s *service) []string {
 // that the catalog has accepted. A client whose token was revoked cannot make a check pass with them.
 func (l *State) tokensToUpdate(c *check) []string {
 	own, _ := l.checkToken(c)
-	if !l.fails(c) && (c.stored == "" || c.caller != "") {
+	claimed := l.claims.has(groupCheck, c.key()) || l.claims.has(groupService, keyOf(c.record.ServiceID))
+	if claimed || !l.fails(c) && (c.stored == "" || c.caller != "") {
 		return []string{own}
 	}
 	return append([]string{own}, l.spareTokens(keyOf(c.record.ServiceID))...)

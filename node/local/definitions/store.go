@@ -3,7 +3,7 @@
 // In the data directory, services/HASH and checks/HASH hold one definition each. checks/state/HASH holds the state of a
 // TTL check. HASH is the SHA-256 of the ID. A file is replaced as a whole or not at all, even when the power fails, and
 // ends in a checksum. Consul reads these files, too, and this package reads Consul's (consul.go).
-// services/ports/assigned holds the ports and the active rivals that the agent has chosen (ports.go).
+// services/ports/assigned holds the ports and the active rivals that the agent has chosen, and its denied claims (ports.go).
 package definitions
 
 import (
