@@ -54,7 +54,8 @@ func (l *State) serviceUpdate(f *flight, s *service) catalog.Command {
 		f.service = s.public()
 		for _, id := range checks {
 			c := l.check(id)
-			if c != nil && c.flight == 0 && (!c.inSync || c.deferred || c.record.Status != catalog.HealthPassing) {
+			if c != nil && c.flight == 0 && (!c.inSync || c.deferred || c.record.Status != catalog.HealthPassing) &&
+				!l.lends(f.token, c) {
 				f.carry(c)
 			}
 		}
@@ -99,8 +100,8 @@ func (l *State) removal(f *flight, ids []key) catalog.Command {
 			continue
 		}
 		tokens := l.tokensToRemove(keyOf(c.record.ServiceID), id)
-		if own, _ := l.checkToken(c); l.claims.has(groupCheck, id) {
-			tokens = []string{own}
+		if l.claims.has(groupCheck, id) {
+			tokens = []string{l.claimant(c)}
 		}
 		if f.choose(&c.attempts, tokens) {
 			f.removed = id

@@ -100,7 +100,7 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	c, before := l.checks[id], l.predecessorOf(id)
 	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig))
 	if c != nil {
-		c.moveTo(record.ServiceID)
+		l.moveTo(c, record.ServiceID)
 	}
 	switch {
 	case c == nil:

@@ -1,7 +1,6 @@
 package local
 
 import (
-	"maps"
 	"slices"
 
 	"concord/catalog"
@@ -9,7 +8,8 @@ import (
 
 // A client chooses the IDs of its services and checks. The catalog may have another owner's record under such an ID, and ACLs
 // may hide that record from the full sync. So a new ID is only a claim, until the servers accept a write of it, or a full
-// sync shows it. The agent lends no token for a claim, or the client could remove or replace the hidden record.
+// sync shows it or hides nothing. The agent lends no token for a claim, or the client could remove or replace the
+// hidden record.
 
 // claims are the IDs that are only claimed, each with whether the servers have denied its registration. A check has the
 // kind groupCheck here, also if it belongs to a service.
@@ -32,15 +32,17 @@ func (c claims) has(kind groupKind, id key) bool {
 }
 
 func (c claims) denied() (d DeniedClaims) {
-	for _, g := range slices.SortedFunc(maps.Keys(c), group.compare) {
+	for g, denied := range c { // in whatever order
 		switch {
-		case !c[g]:
+		case !denied:
 		case g.kind == groupService:
 			d.Services = append(d.Services, string(g.id))
 		default:
 			d.Checks = append(d.Checks, string(g.id))
 		}
 	}
+	slices.Sort(d.Services)
+	slices.Sort(d.Checks)
 	return d
 }
 
@@ -64,6 +66,33 @@ func (l *State) endClaim(kind groupKind, id key) {
 	delete(l.claims, group{kind, id})
 }
 
+// reviewClaims takes a full sync. If ACLs have hidden no record, no claim can be another owner's ID.
+func (l *State) reviewClaims(filtered bool) {
+	anonymous := l.tokens.Agent == catalog.Fingerprint("") // that token is not told that something is hidden
+	if l.sync.seesAll = !filtered && !anonymous; l.sync.seesAll && len(l.claims) > 0 {
+		l.claims, l.claimsChanged = claims{}, true
+	}
+}
+
+// hasClaims tells whether a service or one of its checks is only claimed.
+func (l *State) hasClaims(service key) bool {
+	return l.claims.has(groupService, service) ||
+		slices.ContainsFunc(l.members[service], func(id key) bool { return l.claims.has(groupCheck, id) })
+}
+
+// claimant is the token of the client that has defined a check.
+func (l *State) claimant(c *check) string {
+	if own, _ := l.checkToken(c); c.bundled || len(c.def.Token) > 0 {
+		return own
+	}
+	return l.tokens.Default
+}
+
+// lends tells whether writing a check with a token would lend that token for a claim.
+func (l *State) lends(token string, c *check) bool {
+	return l.claims.has(groupCheck, c.key()) && token != l.claimant(c) && (c.caller == "" || token != c.caller)
+}
+
 // denyClaims takes the denial of a registration.
 func (l *State) denyClaims(f *flight) {
 	deny := func(g group) {
@@ -79,6 +108,7 @@ func (l *State) denyClaims(f *flight) {
 
 // restoreClaims replaces the claims that the restored definitions have made.
 func (l *State) restoreClaims(saved DeniedClaims) {
+	l.claimsChanged = true
 	for g := range l.claims { // in whatever order
 		ids := saved.Checks
 		if g.kind == groupService {
@@ -90,11 +120,15 @@ func (l *State) restoreClaims(saved DeniedClaims) {
 	}
 }
 
-// removesClaim tells whether a write deregisters a deleted record that is only claimed. If the servers deny that, the
-// record under the ID is not the client's, or the client's token is gone, and the agent forgets the claim.
-func (l *State) removesClaim(f *flight) bool {
-	if f.removed != "" {
-		return !f.evicts && l.checks[f.removed] != nil && l.checks[f.removed].deleted && l.claims.has(groupCheck, f.removed)
+// abandonsClaim takes the denial of a write, and tells whether the write has deregistered a claim with the last token for
+// it. Then the record under the ID is not the client's, or the client's token is gone, and the agent forgets the claim.
+func (l *State) abandonsClaim(f *flight) bool {
+	switch s, c := l.services[f.group.id], l.checks[f.removed]; {
+	case f.removed != "":
+		return !f.evicts && c != nil && c.deleted && l.claims.has(groupCheck, f.removed) && f.token == l.claimant(c)
+	case f.removes() && !f.withdraws && l.claims.has(groupService, f.group.id):
+		own, _ := l.serviceToken(s)
+		return f.token == own
 	}
-	return f.removes() && !f.withdraws && l.claims.has(groupService, f.group.id)
+	return false
 }

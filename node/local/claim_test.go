@@ -1,6 +1,7 @@
 package local
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -144,4 +145,87 @@ func TestADeniedClaimEndsWhenItsIDIsFree(t *testing.T) {
 	require.NoError(t, g.l.RemoveService(g.now, "db2"))
 	g.serve()
 	require.NotContains(t, g.healthy(), "db2")
+}
+
+// A full sync writes a hidden service again, and that must not take along a check that the client may not write.
+func TestTheTokenOfAServiceWritesNoCheckThatAnotherClientClaims(t *testing.T) {
+	t.Parallel()
+	for _, status := range []string{catalog.HealthPassing, catalog.HealthCritical} {
+		for _, token := range [][]byte{tokenNamed("web"), nil} {
+			g := withHiddenRecords(t)
+			require.NoError(t, g.l.AddService(g.now, ServiceDefinition{ID: "w3", Name: "web", Token: tokenNamed("files")}))
+			g.serve()
+			require.NoError(t, g.l.AddCheck(g.now, CheckDefinition{Name: "health", ServiceID: "w3", TTL: time.Hour,
+				Status: status, Token: token}))
+			for range 10 {
+				g.advance(30 * time.Second)
+				require.Equal(t, "db2", g.health().ServiceID)
+				require.Contains(t, g.healthy(), "w3")
+			}
+		}
+	}
+}
+
+// If ACLs hide nothing, a claim delays the agent's help by one full sync.
+func TestAgentThatSeesAllReportsANewCheckWhoseTokenIsGone(t *testing.T) {
+	t.Parallel()
+	g := newGuardedCatalog(t, ofBoth)
+	g.revoke("web")
+	g.addHealth("web")
+	require.Equal(t, catalog.HealthCritical, g.health().Status)
+	require.NoError(t, g.l.RemoveCheck(g.now, "health"))
+	g.serve()
+	require.Equal(t, []string{"web"}, g.healthy())
+}
+
+// loseReplies lets the servers apply the agent's requests, whose replies never arrive.
+func (g *guardedCatalog) loseReplies() {
+	for _, op := range g.l.Output().Requests {
+		if op.After == 0 {
+			require.True(g, g.reply(op).Result.OK)
+			g.l.Replied(g.now, op.ID, Reply{Err: errors.New("timeout")})
+		}
+	}
+}
+
+func TestHiddenCheckMovesAfterALostReply(t *testing.T) {
+	t.Parallel()
+	g := newGuardedCatalog(t, ofNode)
+	g.hideServices()
+	g.grant("db", catalog.Grants{ServiceIdentities: []catalog.ServiceIdentity{{ServiceName: "db"}}})
+	checks := []CheckDefinition{{ID: "health", TTL: time.Hour, Status: catalog.HealthPassing}}
+	require.NoError(t, g.l.AddService(g.now, ServiceDefinition{ID: "w1", Name: "web", Token: tokenNamed("web"), Checks: checks}))
+	g.loseReplies()
+	require.NoError(t, g.l.AddService(g.now, ServiceDefinition{Name: "db", Token: tokenNamed("db"), Checks: checks}))
+	g.advance(time.Minute)
+	require.Equal(t, "db", g.health().ServiceID)
+}
+
+func TestHiddenSidecarIsRemovedWithItsOwnTokenAfterALostReply(t *testing.T) {
+	t.Parallel()
+	g := newGuardedCatalog(t, ofNode)
+	g.hideServices()
+	g.grant("edge", catalog.Grants{ServiceIdentities: []catalog.ServiceIdentity{{ServiceName: "web"}, {ServiceName: "edge"}}})
+	require.NoError(t, g.l.AddService(g.now, ServiceDefinition{ID: "w1", Name: "web", Port: 80, Token: tokenNamed("web"),
+		Sidecar: &ServiceDefinition{Name: "edge", Port: 21000, Token: tokenNamed("edge")}}))
+	g.loseReplies()
+	g.l.Caller(string(tokenNamed("web")))
+	require.NoError(t, g.l.RemoveService(g.now, "w1"))
+	g.advance(time.Minute)
+	require.Equal(t, []string{"web"}, sortedKeys(g.read(&catalog.NodeServicesQuery{Node: "n1"}).Value.(*catalog.NodeServices).Services))
+}
+
+func TestFullSyncWithTheAnonymousTokenEndsNoClaim(t *testing.T) {
+	t.Parallel()
+	g := withHiddenRecords(t)
+	require.Empty(t, g.apply(&catalog.WriteToken{Create: true,
+		Token: catalog.Token{AccessorID: catalog.AnonymousID, SecretID: catalog.AnonymousSecret}}).Err)
+	tokens := g.l.Tokens()
+	tokens.Agent = catalog.Fingerprint("")
+	g.l.SetTokens(g.now, tokens)
+	g.addWeb("db2")
+	g.advance(5 * time.Minute)
+	require.NoError(t, g.l.RemoveService(g.now, "db2"))
+	g.serve()
+	require.Contains(t, g.healthy(), "db2")
 }

@@ -46,6 +46,7 @@ func (l *State) compared(reply Reply) {
 			services[keyOf(id)] = s
 		}
 	}
+	l.reviewClaims(reply.Answers[0].Filtered || reply.Answers[1].Filtered)
 	l.compareServices(services)
 	l.compareChecks(checks)
 	l.sync.comeback.compared(checks)
@@ -59,6 +60,7 @@ func (l *State) NameIsTaken() bool { return l.sync.foreign && !l.sync.nodeInSync
 // repeats the read sooner, because a new token may not have reached the servers yet.
 func (l *State) readDenied(why string) {
 	s := &l.sync
+	l.reviewClaims(true)
 	s.failures, s.deniedReads, s.nodeInSync, s.comeback.refuted = 0, s.deniedReads+1, false, false
 	l.timers.set(timerKey{kind: timerFullSync}, l.now+l.backoff(s.deniedReads))
 	l.agentDenied("Full sync blocked by ACLs: replace the token with 'acl set-agent-token agent'", why)
@@ -142,6 +144,33 @@ func (l *State) compareCheck(c *check, there *catalog.HealthCheck) {
 	}
 	l.settleOutput(c)
 	c.inSync = sameCheck(&c.record, there) && c.denial == "" // a write tells whether the token works again
+}
+
+// checkIsAt notes the catalog's record of a check.
+func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
+	l.noteOwner(c, stored)
+	c.noteStored(stored)
+	switch {
+	case sameCheck(&c.record, stored):
+		l.settleOutput(c)
+		c.inSync = true
+	case sameButOutput(&c.record, stored) && l.cfg.CheckUpdateInterval > 0:
+		c.inSync = true
+		l.deferOutput(c)
+	default:
+		c.inSync = false
+	}
+}
+
+// noteStored remembers the status in the catalog's record of a check, which may be nil. It forgets the caller whose
+// change has arrived.
+func (c *check) noteStored(there *catalog.HealthCheck) {
+	if c.stored, c.doubted = "", false; there != nil && sameButResult(&c.record, there) {
+		c.stored = there.Status
+	}
+	if c.stored != "" && !c.deleted && (c.def.Kind() != KindTTL || sameCheck(&c.record, there)) {
+		c.caller = "" // clients set only the definition, and the result of a TTL check
+	}
 }
 
 var errAnswer = errors.New("agent: the response does not match the queries")

@@ -18,15 +18,16 @@ type move struct {
 	moved       bool
 	formerOwner key      // a service; empty: the node, or not known
 	formerToken []byte   // of the former definition, if that had its own
+	claimant    string   // the token of the client that made the former definition
 	blocked     bool     // the servers have denied a registration because of the former owner
 	eviction    attempts // to deregister the former owner's check
 	evicted     bool     // since the last full sync or definition; a further denial waits like any other
 }
 
 // moveTo precedes a new definition of a check.
-func (c *check) moveTo(serviceID string) {
+func (l *State) moveTo(c *check, serviceID string) {
 	if owner := keyOf(c.record.ServiceID); !c.moved && owner != keyOf(serviceID) {
-		c.move = move{moved: true, formerOwner: owner, formerToken: c.def.Token}
+		c.move = move{moved: true, formerOwner: owner, formerToken: c.def.Token, claimant: l.claimant(c)}
 	}
 	c.renew()
 }
@@ -69,7 +70,7 @@ func (l *State) blockMove(f *flight, why string) bool {
 	for i := range f.checks {
 		id := f.checks[i].CheckID
 		c := l.check(keyOf(id))
-		if c == nil || c.evicted || c.group() != f.group || !c.moved && !c.fromConfig || l.claims.has(groupCheck, c.key()) {
+		if c == nil || c.evicted || c.group() != f.group || !c.moved && !c.fromConfig {
 			continue
 		}
 		if strings.Contains(why, catalog.ForeignCheck(id)) {
@@ -87,7 +88,9 @@ func (l *State) eviction(f *flight, ids []key) catalog.Command {
 			continue
 		}
 		tokens := l.tokensToRemove(c.formerOwner, c.key())
-		if len(c.formerToken) > 0 {
+		if l.claims.has(groupCheck, c.key()) { // the reply to the former owner's registration may have been lost
+			tokens = []string{c.claimant}
+		} else if len(c.formerToken) > 0 {
 			tokens = slices.Insert(tokens, 1, string(c.formerToken))
 		}
 		if f.choose(&c.eviction, tokens) {

@@ -106,8 +106,10 @@ func (l *State) portForSidecar(s *ServiceDefinition, earlier, later []ServiceDef
 // savePorts has the assigned ports saved if they have changed.
 func (l *State) savePorts() {
 	p := AssignedPorts{Sidecars: map[string]int{}, Exposed: map[string]int{}, Active: l.activeRivals(),
-		Denied: l.claims.denied()}
-	l.claimsChanged = false
+		Denied: l.ports.Denied}
+	if l.claimsChanged {
+		p.Denied, l.claimsChanged = l.claims.denied(), false
+	}
 	var taken portSet
 	if len(l.portless) > 0 {
 		taken = l.takenPorts(l.portless)

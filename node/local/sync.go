@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -46,6 +47,7 @@ type syncer struct {
 	watchAfter uint64
 	comparedAt time.Duration
 	resumed    bool // the first full sync is over
+	seesAll    bool // ACLs have hidden no record from the last full sync
 
 	deniedReads int           // full syncs in a row that could not read the catalog with the agent's token
 	resendAt    time.Duration // from when such a full sync writes everything again
@@ -205,7 +207,10 @@ func (l *State) dispatch() {
 	for len(s.queue) > 0 && len(s.flights) < l.cfg.MaxInFlight {
 		g := s.queue[0]
 		s.queue = s.queue[1:]
-		l.syncGroup(g)
+		if l.syncGroup(g); s.wantFull {
+			l.dispatch()
+			return
+		}
 	}
 	l.reportSynced()
 }
@@ -302,7 +307,9 @@ func (l *State) changed(f *flight, reply Reply) {
 	case reply.Err != nil:
 		l.failed(reply.Err)
 		return
-	case reply.Result.Denied && l.removesClaim(f):
+	case reply.Result.Denied && l.abandonsClaim(f):
+		l.log(LevelWarn, "Forgetting a registration that the servers have never confirmed, because its token may not "+
+			"deregister it: the catalog keeps any record with this ID", "id", cmp.Or(f.removed, f.group.id))
 	case reply.Result.Denied:
 		l.denied(f, reply.Result.Err)
 		return
@@ -371,33 +378,6 @@ func (l *State) registered(f *flight) {
 			l.checkIsAt(c, sent)
 			l.log(LevelDebug, "Synced check", "check", sent.CheckID)
 		}
-	}
-}
-
-// checkIsAt notes the catalog's record of a check.
-func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
-	l.noteOwner(c, stored)
-	c.noteStored(stored)
-	switch {
-	case sameCheck(&c.record, stored):
-		l.settleOutput(c)
-		c.inSync = true
-	case sameButOutput(&c.record, stored) && l.cfg.CheckUpdateInterval > 0:
-		c.inSync = true
-		l.deferOutput(c)
-	default:
-		c.inSync = false
-	}
-}
-
-// noteStored remembers the status in the catalog's record of a check, which may be nil. It forgets the caller whose
-// change has arrived.
-func (c *check) noteStored(there *catalog.HealthCheck) {
-	if c.stored, c.doubted = "", false; there != nil && sameButResult(&c.record, there) {
-		c.stored = there.Status
-	}
-	if c.stored != "" && !c.deleted && (c.def.Kind() != KindTTL || sameCheck(&c.record, there)) {
-		c.caller = "" // clients set only the definition, and the result of a TTL check
 	}
 }
 

@@ -120,9 +120,11 @@ func (l *State) tokensToRegister(s *service) []string {
 // tokensToUpdate may write a check. The agent lends other tokens only to report a failure, or the status of a check
 // that the catalog has accepted. A client whose token was revoked cannot make a check pass with them.
 func (l *State) tokensToUpdate(c *check) []string {
+	if l.claims.has(groupCheck, c.key()) {
+		return []string{l.claimant(c)}
+	}
 	own, _ := l.checkToken(c)
-	claimed := l.claims.has(groupCheck, c.key()) || l.claims.has(groupService, keyOf(c.record.ServiceID))
-	if claimed || !l.fails(c) && (c.stored == "" || c.caller != "") {
+	if l.claims.has(groupService, keyOf(c.record.ServiceID)) || !l.fails(c) && (c.stored == "" || c.caller != "") {
 		return []string{own}
 	}
 	return append([]string{own}, l.spareTokens(keyOf(c.record.ServiceID))...)

@@ -15,12 +15,19 @@ const resultPoll = time.Second
 
 // withdrawal returns the command that withdraws a service, if that is necessary. No token is left for its checks.
 func (l *State) withdrawal(f *flight, s *service) catalog.Command {
-	if !l.anyFailsUnseen(f.group, l.members[f.group.id]) && !l.nodeFailsUnseen() {
+	if l.sync.seesAll && l.hasClaims(f.group.id) && (l.anyFailsUnseen(f.group, l.members[f.group.id]) || l.nodeFailsUnseen()) {
+		l.sync.wantFull = true // which is likely to end the claims, so that further tokens get their turn
+		return nil
+	}
+	own, _ := l.serviceToken(s)
+	// The service would come back without another client's claimed check, so such a check cannot keep it out.
+	checks := slices.DeleteFunc(slices.Clone(l.members[f.group.id]), func(id key) bool { return l.lends(own, l.checks[id]) })
+	if !l.anyFailsUnseen(f.group, checks) && !l.nodeFailsUnseen() {
 		return nil
 	}
 	f.withdraws = true
 	cmd := l.serviceRemoval(f, s)
-	if cmd == nil && !s.stranded {
+	if cmd == nil && !s.stranded && !l.claims.has(groupService, f.group.id) { // for a claim, the agent's token was not tried
 		l.log(LevelError, "A failing service may still get traffic, because no token is left that may mark or remove it: "+
 			"replace the agent's token with 'acl set-agent-token agent'", "service", f.group.id, "token", RoleAgent)
 	}
