@@ -90,7 +90,13 @@ type host struct {
 	members  int      // how often the members of gossip have changed
 	token    uint64
 	answers  map[uint64]*wire.Response
-	commands [][]byte // that were applied
+	commands [][]byte      // that were applied
+	slept    time.Duration // what its monotonic clock has missed
+}
+
+// NextDeadline is on the cluster's clock.
+func (h *host) NextDeadline() time.Duration {
+	return min(h.Node.NextDeadline(), Never-h.slept) + h.slept
 }
 
 // newCluster starts servers, which form a cluster, and clients.
@@ -435,7 +441,7 @@ func (h *host) said(line string) bool {
 	return false
 }
 
-func (h *host) Clocks() (now, wall time.Duration)       { return h.c.now, h.c.now + h.c.ahead }
+func (h *host) Clocks() (now, wall time.Duration)       { return h.c.now - h.slept, h.c.now + h.c.ahead }
 func (h *host) Reply(token uint64, resp *wire.Response) { h.answers[token] = resp }
 func (h *host) Save(name string, data []byte)           { h.files[name] = string(data) }
 func (h *host) SaveKeyring(t KeyringTask)               { h.later(func() { h.OnDone(&KeyringDone{Task: t}) }) }

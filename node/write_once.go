@@ -54,7 +54,9 @@ func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal 
 	id := c.Write
 	id.Age = d.calls.Age(c)
 	receipt, covered, err := d.find(id, ownerOf(c))
-	covered += d.sinceStamp()
+	if covered += d.sinceStamp(); id.Key != nil {
+		covered = machine.KeyRetention
+	}
 	switch {
 	case err != nil:
 		return nil, forward.Unknown(err.Error())
@@ -67,7 +69,7 @@ func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal 
 	case id.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
 		return nil, &wire.Response{Code: wire.Busy,
 			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"}
-	case id.Key == nil && id.Age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < id.Age:
+	case id.Age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < id.Age:
 		return nil, final(forward.Unknown("the write is too old to look up"))
 	}
 	return nil, nil
