@@ -8,6 +8,7 @@ import (
 	"concord/acl"
 	"concord/catalog"
 	lin "concord/linearizability"
+	"concord/node/machine"
 	"concord/wire"
 )
 
@@ -26,6 +27,10 @@ const (
 	forwardedName   = "forwarded"
 	forwardedPolicy = "10000000-0000-4000-8000-000000000041"
 )
+
+// keysRepeatedFor is how long a client repeats a write with a key. The servers may apply a repetition again if it reaches
+// them after KeyRetention, and an agent that was paused responds that late.
+const keysRepeatedFor = machine.KeyRetention / 2
 
 // forwardedValue finds the value in a record.
 var forwardedValue = regexp.MustCompile(`forwarded=(\d+\.\d+)`)
@@ -111,7 +116,7 @@ func (x *forwardedWriter) write(req *wire.Request, op lin.Op, tries int) {
 		case resp.Code == wire.Unknown && op.Outcome != lin.Done:
 			op.Outcome = lin.Unknown
 		}
-		if req.Write.Key != nil && tries > 0 && !x.over {
+		if req.Write.Key != nil && tries > 0 && !x.over && x.w.Now()-op.Call < keysRepeatedFor {
 			x.w.After(x.rng.Duration(ms, 300*ms), "forwarded", -1, func() { x.write(req, op, tries-1) })
 			return
 		}
