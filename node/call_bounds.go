@@ -16,6 +16,8 @@ const (
 	// once.
 	maxTimeout = 10 * time.Minute
 	maxWait    = 11 * time.Minute
+	// maxWriteAge is the highest age that a retry can report. The write may be much older.
+	maxWriteAge = 2 * maxTimeout
 	// watchesPerRequest is how many blocking reads there may be for each request under way (Config.MaxRequests).
 	watchesPerRequest = 4
 )
@@ -23,7 +25,7 @@ const (
 // boundTimes limits the times in another node's request.
 func boundTimes(req *wire.Request) {
 	req.Timeout = min(max(req.Timeout, 0), maxTimeout)
-	req.Write.Age = min(max(req.Write.Age, 0), 2*maxTimeout)
+	req.Write.Age = min(max(req.Write.Age, 0), maxWriteAge)
 	req.Wait = min(max(req.Wait, 0), maxWait)
 	if req.Read != nil {
 		req.Read.Wait = min(max(req.Read.Wait, 0), maxWait)

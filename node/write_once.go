@@ -54,7 +54,7 @@ func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal 
 	id := c.Write
 	id.Age = d.calls.Age(c)
 	receipt, covered, err := d.find(id, ownerOf(c))
-	if covered += d.sinceStamp(); id.Key != nil {
+	if covered = min(covered+d.sinceStamp(), maxWriteAge); id.Key != nil {
 		covered = machine.KeyRetention
 	}
 	switch {

@@ -16,12 +16,14 @@ func TestRetryAfterASuspension(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct {
 		keyed   bool
-		minutes int
+		minutes int           // with other writes
+		quiet   time.Duration // after them
 		code    wire.Code
 	}{
-		"without a key":           {false, 5, wire.Unknown},
-		"while its key is kept":   {true, 5, wire.OK},
-		"after its key's receipt": {true, 25, wire.Unknown},
+		"without a key":           {false, 5, 0, wire.Unknown},
+		"beyond the highest age":  {false, 5, time.Hour, wire.Unknown},
+		"while its key is kept":   {true, 5, 0, wire.OK},
+		"after its key's receipt": {true, 25, 0, wire.Unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -41,6 +43,7 @@ func TestRetryAfterASuspension(t *testing.T) {
 				c.pass(time.Minute)
 				require.Equal(t, wire.OK, leader.ask(setKey("k", "newer")).Code)
 			}
+			c.pass(want.quiet)
 			agent.paused, agent.backlog, agent.slept, c.intercept = false, nil, c.now-suspended, nil
 			agent.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: leader.cfg.RPCAddr})
 

@@ -53,9 +53,9 @@ a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, a
 
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys,
 whatever default tokens their agents have.
-The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a
-shorter time, if at all. A retry gets the first result even if a restore has undone the write: use a new key to
-write again.
+The servers keep a key for at least 10 minutes, also across restarts and leader changes. A retry that reaches the leader
+later may be applied again. A denial is kept for a shorter time, if at all. A retry gets the first result even if a
+restore has undone the write: use a new key to write again.
 
 If the token was deleted since, or has lost the permission, a retry gets only the outcome: a created ID is all zeros, an
 ACL record is empty, and a transaction has no results. Values that were
@@ -71,7 +71,7 @@ ACL record is empty, and a transaction has no results. Values that were
 | 422 | | the key was used with another method, path, query or body |
 | 429 | | the token has filled its share of the room for keys. No key is dropped early: retry later |
 | 503 | | a server is too old for keys, and nothing was written. Retry after the upgrade |
-| 500 | | the outcome is unknown: retry. Or the body says that the write was applied, but its result is over 1 MiB or did not fit into the share |
+| 500 | | the outcome is unknown: retry within 10 minutes of the first request. Or the body says that the write was applied, but its result is over 1 MiB or did not fit into the share |
 
 Keys and their results have 128 MiB. The first 64 MiB, about 700,000 small writes, are open to all tokens. Beyond that,
 a token gets new keys only while its own take less than 1/32 of the free room: about 2 MiB if one other token has filled
