@@ -359,7 +359,14 @@ func (a *syncedAgent) judge(h holder, kind string, f endpoint.AgentChange, count
 			counts["excused: "+why]++
 		}
 	}
-	faults := append(h.unpermitted(before, after, excused), h.unpermitted(stored, synced, excused)...)
+	faults := h.unpermitted(before, after, excused)
+	for id, old := range before {
+		// A row that stood by is new only to the catalog. The agent's rows have shown who may change it.
+		if _, taken := stored[id]; old.standby && !taken {
+			excused[id] = "what stood by enters the catalog"
+		}
+	}
+	faults = append(faults, h.unpermitted(stored, synced, excused)...)
 	for _, id := range slices.Sorted(maps.Keys(after)) {
 		if r := after[id]; !r.standby && synced[id].owner != r.owner {
 			faults = append(faults, fmt.Sprintf("%s: %+v stays out of the catalog", id, r))
