@@ -4,6 +4,7 @@ package loglimit
 
 import (
 	"runtime/debug"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -25,8 +26,9 @@ func Args(args []any, leftOut int) []any { return quota.Args(args, leftOut) }
 
 // Log is a log for lines that strangers can cause. It is safe for concurrent use.
 type Log struct {
-	log  hclog.Logger
-	gate quota.Gate
+	log      hclog.Logger
+	gate     quota.Gate
+	panicked sync.Mutex
 }
 
 // New returns a Log that writes to another one; nil: nowhere.
@@ -59,8 +61,11 @@ func (l *Log) Tell(level hclog.Level, kind, message string, args ...any) {
 }
 
 // Panicked writes one of the Few errors about a panic that was recovered. Call it from the deferred function, where the
-// stack still shows the place.
+// stack still shows the place. A call that is left out waits for those that write, because its client will be told to
+// look into the log.
 func (l *Log) Panicked(message string, why any, args ...any) {
+	l.panicked.Lock()
+	defer l.panicked.Unlock()
 	if leftOut, ok := l.gate.Pass(message, Few, nil); ok {
 		l.log.Error(message, append(append(args, leftOut...), "panic", why, "stack", string(debug.Stack()))...)
 	}
