@@ -92,6 +92,7 @@ type host struct {
 	answers  map[uint64]*wire.Response
 	commands [][]byte      // that were applied
 	slept    time.Duration // what its monotonic clock has missed
+	behind   time.Duration // what its wall clock has missed
 }
 
 // NextDeadline is on the cluster's clock.
@@ -441,7 +442,10 @@ func (h *host) said(line string) bool {
 	return false
 }
 
-func (h *host) Clocks() (now, wall time.Duration)       { return h.c.now - h.slept, h.c.now + h.c.ahead }
+func (h *host) Clocks() (now, wall time.Duration) {
+	return h.c.now - h.slept, h.c.now + h.c.ahead - h.behind
+}
+
 func (h *host) Reply(token uint64, resp *wire.Response) { h.answers[token] = resp }
 func (h *host) Save(name string, data []byte)           { h.files[name] = string(data) }
 func (h *host) SaveKeyring(t KeyringTask)               { h.later(func() { h.OnDone(&KeyringDone{Task: t}) }) }

@@ -143,7 +143,7 @@ var genResponse = rapid.Custom(func(t *rapid.T) Response {
 	if draw(t, genBool) {
 		s.Now = time.Duration(draw(t, rapid.Int64Min(1)))
 		s.Took, s.Final, s.Parked, s.Nonce = genSeconds(t), draw(t, genBool), draw(t, genText), []byte{1}
-		s.Reason = Reason(draw(t, rapid.Byte()))
+		s.Reason, s.Date = Reason(draw(t, rapid.Byte())), genSeconds(t)
 	}
 	return s
 })

@@ -235,6 +235,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if s.Reason != 0 && s.Reason != reasonInText(s.Code, s.Err) {
 		fields = 18
 	}
+	if s.Date != 0 {
+		fields = 19
+	}
 	p := msgpack.AppendArray(append(slices.Grow(dst, size), Version), fields)
 	p = msgpack.AppendUint(p, s.ID)
 	p = msgpack.AppendUint(p, uint64(s.Code))
@@ -260,6 +263,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if fields > 17 {
 		p = msgpack.AppendUint(p, uint64(s.Reason))
 	}
+	if fields > 18 {
+		p = msgpack.AppendInt(p, int64(s.Date))
+	}
 	return p
 }
 
@@ -276,6 +282,7 @@ func DecodeResponse(p []byte) (Response, error) {
 	s.Took, s.Final = codec.Added(r, &more, readDuration), codec.Added(r, &more, (*reader).Bool)
 	s.Parked, s.Nonce = codec.Added(r, &more, (*reader).Str), codec.Added(r, &more, (*reader).Bytes)
 	s.Reason = Reason(codec.Added(r, &more, (*reader).Small))
+	s.Date = time.Duration(codec.Added(r, &more, (*reader).Int))
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return Response{}, err

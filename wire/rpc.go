@@ -195,6 +195,8 @@ type Response struct {
 	Trace []Span
 	// Now is the sender's clock, if the request had an Until.
 	Now time.Duration
+	// Date is a wall clock on which servers agree, and comes with Now; 0: the sender is of an earlier release.
+	Date time.Duration
 	// Took is how long the sender had such a request.
 	Took time.Duration
 	// Final tells that this is the outcome of a write, and not only that of one attempt.

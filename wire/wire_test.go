@@ -179,12 +179,11 @@ func requestWithOrigin(q Request) []byte {
 // wholeResponse writes the last fields even if they are empty.
 func wholeResponse(s Response) []byte {
 	p := AppendResponse(nil, &s)
-	if p[1] == msgpack.CodeArray16 && p[3] == 18 {
-		return p
-	}
 	if p[1] == msgpack.CodeArray16 {
-		p[3]++
-		return append(p, 0)
+		for ; p[3] < 19; p[3]++ {
+			p = append(p, 0)
+		}
+		return p
 	}
 	if p[1]&15 < 12 {
 		p[1]++
@@ -194,8 +193,8 @@ func wholeResponse(s Response) []byte {
 		p[1]++
 		p = msgpack.AppendInt(p, 0)
 	}
-	p = append(msgpack.AppendArray([]byte{Version}, 18), p[2:]...)
-	return append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0)
+	p = append(msgpack.AppendArray([]byte{Version}, 19), p[2:]...)
+	return append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0, 0)
 }
 
 // wholeCommand writes the last field of a command even if it is empty.

@@ -22,6 +22,7 @@ type Clock struct {
 	missed, gained  time.Duration // by the monotonic clock, since the start
 	origin          time.Duration // the random time at which this life began
 	peers           map[transport.Addr]reading
+	date            dateReading
 }
 
 // reading is what another node told of its clock, and when that arrived. Both are by Elapsed.

@@ -84,6 +84,7 @@ func (f *Forwarder) learnClock(a *attempt, resp *wire.Response) {
 	if resp.Now == 0 {
 		return
 	}
+	f.host.Clock.LearnDate(resp.Date, f.now)
 	f.host.Clock.Learn(a.target, resp.Now, f.now)
 	if !isCheckup(resp) || f.isServer() && f.bytes < queueBytes {
 		f.host.Clock.Measure(a.target, a.sent, f.now, resp.Took)

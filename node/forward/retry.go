@@ -204,6 +204,7 @@ func (f *Forwarder) reply(c *Call, resp *wire.Response) {
 		timed := *resp // other calls may share the response
 		if c.times.startBy != 0 || isCheckup(resp) {
 			timed.Now, timed.Took = f.elapsed(), f.elapsed()-c.times.arrived
+			timed.Date = f.host.Clock.Date(f.now, f.wall)
 		}
 		f.host.Agent.Reply(c.Origin, &timed)
 	}
