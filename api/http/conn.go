@@ -116,6 +116,7 @@ type conn struct {
 	framing framing.Watch
 	ahead   ahead
 	marks   marks
+	buffer  socketBuffer
 }
 
 // startDeadline notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
@@ -163,7 +164,7 @@ func (cs *conns) endSilent() {
 	defer cs.mu.Unlock()
 	for _, mine := range cs.byHost {
 		for c := range mine.conns {
-			if c.silent(cs.timeoutOf(c, mine)) {
+			if c.silent(cs.timeoutOf(c, mine)) && !c.useWholeBuffer() {
 				_ = c.Conn.Close() // net/http notices, and frees its place
 			}
 		}
@@ -276,6 +277,8 @@ func (c *conn) write(p []byte) (n int, err error) {
 	if c.handshaking.Load() || c.reading.Load() { // whatever is written, the client has yet to send its request
 		return c.Conn.Write(p)
 	}
+	c.buffer.writing.Store(true)
+	defer c.buffer.writing.Store(false)
 	for begun := clock(); ; {
 		c.startDeadline(c.of.within(c.of.write))
 		m, err := c.Conn.Write(p[n:min(len(p), n+pieceSize)])
@@ -288,6 +291,9 @@ func (c *conn) write(p []byte) (n int, err error) {
 		if c.of.write > 0 && clock()-begun > c.of.write {
 			_ = c.Conn.Close()
 			return n, os.ErrDeadlineExceeded
+		}
+		if c.of.write > 0 && clock()-begun > c.of.write/2 {
+			c.useWholeBuffer()
 		}
 	}
 }
@@ -350,6 +356,9 @@ func (c *conn) begin(w http.ResponseWriter, r *http.Request) bool {
 	c.handshaking.Store(false)
 	c.lateSince.Store(0)
 	c.pace.Store(nil)
+	if c.buffer.whole.Load() {
+		c.limitBuffer()
+	}
 	if !c.takeSlot(r) {
 		refuseOfAddress(w)
 		c.startDeadline(linger)

@@ -79,6 +79,7 @@ func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 		_ = silent.Conn.Close()
 	}
 	cs.part.Settle()
+	c.limitBuffer()
 	return c
 }
 

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package unsent
+
+import "syscall"
+
+func limit(syscall.RawConn, int) bool { return false }
