@@ -5,6 +5,7 @@ import (
 
 	"concord/api/admission"
 	"concord/catalog"
+	"concord/internal/cputime"
 	"concord/wire"
 )
 
@@ -32,6 +33,10 @@ func (c *Call) Query(what catalog.Query) *wire.Response {
 			Pinned: c.Pinned}})
 }
 
+// entryWork estimates the processor time for one record of a result that no meter sees: the event loop decodes the
+// record, and a handler may sum it up.
+const entryWork = 250 * time.Nanosecond
+
 // ValueOf is the second half of Read.
 func (c *Call) ValueOf(resp *wire.Response) (any, error) {
 	if err := ErrorOf(resp); err != nil {
@@ -40,6 +45,9 @@ func (c *Call) ValueOf(resp *wire.Response) (any, error) {
 	}
 	if c.Meta.Applied == 0 || resp.Applied < c.Meta.Applied { // a response made of two reads is as old as the older one
 		c.Meta.Applied = resp.Applied
+	}
+	if meter := cputime.MeterOf(c.ctx); meter != nil {
+		meter.Add(time.Duration(admission.Footprint(resp.Answer.Value)/admission.EntrySize) * entryWork)
 	}
 	c.NoteRead(resp)
 	c.reads.copies, c.reads.next, c.reads.server = resp.Answer.Copies, resp.Answer.Next, resp.From

@@ -9,6 +9,7 @@ import (
 	"concord/api/call"
 	"concord/catalog"
 	"concord/catalog/filter"
+	"concord/internal/cputime"
 )
 
 // request is what a handler works with, during one Invoke.
@@ -68,6 +69,7 @@ func (q *request) filter(elements reflect.Type) (*filter.Filter, error) {
 	if err != nil {
 		return nil, &userError{badFilter + err.Error()}
 	}
+	f.Run = cputime.MeterOf(q.call.Context()).Run
 	return f, nil
 }
 

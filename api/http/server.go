@@ -22,7 +22,6 @@ import (
 	"concord/api/admission"
 	"concord/api/audit"
 	"concord/api/endpoint"
-	"concord/internal/cputime"
 	"concord/internal/descriptors"
 	"concord/internal/loglimit"
 	"concord/transport/network"
@@ -110,7 +109,7 @@ func New(cfg Config, backend endpoint.Backend, log hclog.Logger) *Server {
 	s.cohorts.from, s.cohorts.gathering = parkFrom, longestGathering
 	s.policy = []string{cmp.Or(cfg.DefaultPolicy, "allow")}
 	s.Reload(cfg)
-	s.feeds.s, s.feeds.heartbeat, s.feeds.spent = s, heartbeat, cputime.Process
+	s.feeds.s, s.feeds.heartbeat = s, heartbeat
 	s.http = &http.Server{
 		Handler: compressed(s), ConnState: changed, MaxHeaderBytes: cmp.Or(cfg.MaxHeaderBytes, 64<<10),
 		ErrorLog:    log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),

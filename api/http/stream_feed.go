@@ -14,8 +14,8 @@ import (
 	"concord/api/admission"
 	"concord/api/call"
 	"concord/api/endpoint"
+	"concord/internal/cputime"
 	"concord/internal/sleep"
-	"concord/internal/waittime"
 	"concord/node/blocking"
 )
 
@@ -34,10 +34,6 @@ const (
 	// pauseFactor is how many times the processor time of an evaluation a feed pauses after it. So a large list that
 	// changes all the time takes a small part of a core. One that changes now and then is shown at once.
 	pauseFactor = 30
-	// unseenWork is how many times its own work an evaluation can cost in all. While it waits, the event loop decodes
-	// its response. But it may also wait seconds for a faulty server, and the processor time of those is that of
-	// others.
-	unseenWork = 3
 	// perByte is what it takes to send a byte to one client.
 	perByte = time.Nanosecond
 	// costlyEvaluation is the least processor time of an evaluation for which feeds take turns. maxPause is the most
@@ -63,8 +59,6 @@ type feeds struct {
 	free    time.Time      // when all feeds have paused for their costly evaluations
 	// heartbeat is how long a stream may be silent.
 	heartbeat time.Duration
-	// spent is the processor time of this program so far.
-	spent func() time.Duration
 }
 
 // feed follows one read for all streams that have it, with the permissions of one token. It keeps the newest response
@@ -248,8 +242,8 @@ func (f *feed) next(at cursor, failures int) {
 	if wanted || f.skipWait {
 		from = cursor{}
 	}
-	began, spent := time.Now(), f.of.spent()
-	measured, waited := waittime.Measure(ctx)
+	began := time.Now()
+	measured, work := cputime.WithMeter(ctx)
 	s, next := f.evaluate(measured, from)
 	if ctx.Err() != nil { // a stream needs a newer response, or none does any more
 		go f.next(at, failures)
@@ -274,11 +268,10 @@ func (f *feed) next(at cursor, failures int) {
 	}
 	cost := time.Duration(told*len(s.body)) * perByte
 	if from == (cursor{}) {
-		took = min(took, f.of.spent()-spent, unseenWork*max(0, took-waited()))
-		f.took = max(took, f.took/2) // a response that another feed has read costs less than the next one
-		cost += took
-	} else if next != at {
-		cost += f.took
+		f.took = max(work.Total(), f.took/2) // a response that another feed has read costs less than the next one
+		cost += work.Total()
+	} else if next != at { // a worker of the server has read the state, unseen by the meter
+		cost += max(work.Total(), f.took)
 	}
 	pause = max(pause, time.Duration(told)*wakeupCost, f.of.pauseAfter(cost))
 	// A new index alone is no change: an empty list of keys has a higher one after waiting than without.
@@ -383,7 +376,8 @@ func (f *feed) evaluate(ctx context.Context, at cursor) (s *state, next cursor) 
 	if err != nil {
 		return failedState(err), cursor{}
 	}
-	body, err := f.encode(&c, result.Body)
+	var body []byte
+	cputime.MeterOf(ctx).Run(func() { body, err = f.encode(&c, result.Body) })
 	if err != nil {
 		return failedState(err), cursor{}
 	}

@@ -3,7 +3,10 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,15 +17,14 @@ import (
 	"concord/api/admission"
 	"concord/api/endpoint"
 	"concord/catalog"
-	"concord/internal/waittime"
+	"concord/internal/cputime"
 	"concord/wire"
 )
 
 // slowList is a list that takes a while to read.
 type slowList struct {
 	took  time.Duration
-	waits bool // all that time it waits for the servers, while other requests keep the processor busy
-	idle  bool // it takes no processor time
+	waits bool // all that time it waits for the servers, or for a processor
 
 	mu      sync.Mutex
 	index   int
@@ -45,14 +47,12 @@ func (l *slowList) read(ctx context.Context, r wire.Read) *wire.Response {
 		index, changed := l.index, l.changed
 		l.mu.Unlock()
 		if uint64(index) > r.MinIndex {
-			if l.waits {
-				defer waittime.Begin(ctx)()
-			}
 			time.Sleep(l.took)
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if !l.idle {
+			if !l.waits {
 				l.spent += l.took
+				cputime.MeterOf(ctx).Add(l.took)
 			}
 			return &wire.Response{Answer: &catalog.Answer{Value: index, Index: uint64(index)}}
 		}
@@ -82,14 +82,7 @@ func (b slowLists) Do(ctx context.Context, req *wire.Request) *wire.Response {
 // followLists makes a stream that writes nothing follow lists until the end of the test.
 func followLists(t *testing.T, lists ...*slowList) *stream {
 	s := New(Config{}, slowLists{all: lists}, unforgiving())
-	all := &feeds{s: s, spent: func() (sum time.Duration) {
-		for _, l := range lists {
-			l.mu.Lock()
-			sum += l.spent
-			l.mu.Unlock()
-		}
-		return sum
-	}}
+	all := &feeds{s: s}
 	st := &stream{of: all}
 	for i, l := range lists {
 		l.index, l.changed = 1, make(chan struct{})
@@ -113,14 +106,19 @@ func TestFeedsRest(t *testing.T) {
 	for _, took := range []time.Duration{time.Millisecond, 20 * time.Millisecond, time.Second / 2} {
 		synctest.Test(t, func(t *testing.T) {
 			lists := []*slowList{{took: took}, {took: took}, {took: took}}
-			st := followLists(t, lists...)
+			followLists(t, lists...)
 			for range 600 * 4 {
 				time.Sleep(time.Second / 4)
 				for _, l := range lists {
 					l.change()
 				}
 			}
-			spent := st.of.spent()
+			var spent time.Duration
+			for _, l := range lists {
+				l.mu.Lock()
+				spent += l.spent
+				l.mu.Unlock()
+			}
 			require.Less(t, spent, 10*time.Minute/20)
 			require.Greater(t, spent, 30*took, "they are still read")
 		})
@@ -139,12 +137,69 @@ func TestAFeedDoesNotRestForItsWait(t *testing.T) {
 	})
 }
 
+// Each of many small reads takes long by the clock, because the others use the processor. None pauses for that.
+func TestManySmallReadsDoNotPause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		lists := make([]*slowList, 1000)
+		for i := range lists {
+			lists[i] = &slowList{took: 20 * time.Millisecond, waits: true}
+		}
+		st := followLists(t, lists...)
+		time.Sleep(3 * time.Second)
+		for _, l := range lists {
+			l.change()
+		}
+		time.Sleep(time.Second)
+		for i := range st.reads {
+			require.Equal(t, "2", string(st.reads[i].feed.now.Load().body))
+		}
+	})
+}
+
+// manyNodes is a backend whose every list has the same nodes.
+type manyNodes struct {
+	endpoint.Agent
+	nodes []*catalog.Node
+}
+
+func (b manyNodes) As(string) endpoint.Agent { return b }
+
+func (b manyNodes) Do(context.Context, *wire.Request) *wire.Response {
+	return &wire.Response{Answer: &catalog.Answer{Value: b.nodes, Index: 1}}
+}
+
+// A filter that leaves nothing has cost the list that it has read, and its own work.
+func TestAFeedIsChargedForWhatItsFilterDrops(t *testing.T) {
+	t.Parallel()
+	work := func(t *testing.T, nodes int, expression string) time.Duration {
+		s := New(Config{}, manyNodes{nodes: slices.Repeat([]*catalog.Node{{Node: strings.Repeat("n", 500)}}, nodes)},
+			unforgiving())
+		defer s.cancel()
+		r, err := s.resolve("/v1/catalog/nodes?filter=" + url.QueryEscape(expression))
+		require.NoError(t, err)
+		ctx, meter := cputime.WithMeter(t.Context())
+		f := &feed{of: &feeds{s: s, sizes: map[string]int{}}, read: &r.followed}
+		result, _ := f.evaluate(ctx, cursor{})
+		require.Equal(t, "[]", strings.TrimSpace(string(result.body)), result.err)
+		return meter.Total()
+	}
+	const cheap = `Node == "x"`
+	var estimated time.Duration
+	synctest.Test(t, func(t *testing.T) { // its clock stands still, so only the estimates count
+		require.GreaterOrEqual(t, work(t, 20_000, cheap), costlyEvaluation)
+		estimated = work(t, 100, cheap)
+	})
+	costly := strings.Repeat(`Node matches "n.*[xy]" or `, 100) + cheap
+	require.Greater(t, work(t, 100, costly), 100*estimated)
+}
+
 // After a calm time, a change is shown at once. The next one follows soon if the list is small.
 func TestFirstChangeIsShownAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		list := &slowList{took: 10 * time.Millisecond}
-		waits := &slowList{took: 5 * time.Second, idle: true} // for a leader
+		waits := &slowList{took: 5 * time.Second, waits: true} // for a leader
 		st := followLists(t, list, waits)
 		shows := func(within time.Duration) {
 			t.Helper()

@@ -13,7 +13,11 @@ import (
 const MaxSize = 8 << 10
 
 // Filter chooses elements of a list or map.
-type Filter struct{ wanted matcher }
+type Filter struct {
+	wanted matcher
+	// Run carries out the work of each Apply, for a caller that measures it; nil: nobody does.
+	Run func(work func())
+}
 
 // matcher decides about a value of the type that it was compiled for.
 type matcher func(reflect.Value) bool
@@ -36,7 +40,7 @@ func compile(p *parser) (*Filter, error) {
 		p.could(theEnd)
 		return nil, p.unexpected()
 	}
-	return &Filter{wanted}, nil
+	return &Filter{wanted: wanted}, nil
 }
 
 // Check tells why no type could have a filter with that expression. It does not know which selectors there will be.
@@ -50,6 +54,15 @@ func (f *Filter) Apply(all any) any {
 	if f == nil {
 		return all
 	}
+	if f.Run == nil {
+		return f.choose(all)
+	}
+	var chosen any
+	f.Run(func() { chosen = f.choose(all) })
+	return chosen
+}
+
+func (f *Filter) choose(all any) any {
 	from := reflect.ValueOf(all)
 	if from.Kind() == reflect.Map {
 		to := reflect.MakeMap(from.Type())

@@ -1,3 +1,4 @@
+// Package waittime tells the functions that serve a request for how long its client has waited.
 package waittime
 
 import (

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/internal/cputime"
 	"concord/internal/waittime"
 	"concord/node"
 	"concord/node/forward"
@@ -30,16 +31,17 @@ type result struct {
 // Do sends a request to a server that can answer it, and returns the answer, which is never nil. Callers share answers
 // and must not change them.
 func (r *Runner) Do(ctx context.Context, req *wire.Request) *wire.Response {
-	if resp := r.Quick(req); resp != nil {
+	meter := cputime.MeterOf(ctx)
+	if resp := r.quick(req, meter); resp != nil {
 		return resp
 	}
-	if resp := r.confirmed(ctx, req); resp != nil {
+	if resp := r.confirmed(ctx, req, meter); resp != nil {
 		return resp
 	}
 	if req.Once() && r.pauses.gone(ctx, r.now()) {
 		return abandoned()
 	}
-	return r.finish(r.await(ctx, withTask(ctx, req)))
+	return r.finish(r.await(ctx, withTask(ctx, req)), meter)
 }
 
 // taskKey finds the number of a node.CertifyTask in its context.
@@ -66,9 +68,6 @@ func (r *Runner) await(ctx context.Context, req *wire.Request) result {
 		w = &waiter{reply: make(chan result, 1)}
 	}
 	w.req, w.waited = req, waittime.SinceArrival(ctx)
-	if req.Command == nil {
-		defer waittime.Begin(ctx)()
-	}
 	if !r.inboxes[node.PriorityOfRequest(req)].put(event{request: w}) {
 		return result{resp: &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}}
 	}
@@ -96,7 +95,9 @@ func (r *Runner) read(t *node.ReadTask) {
 }
 
 // Quick answers a read without the loop, if the node's view allows it; nil: it does not.
-func (r *Runner) Quick(req *wire.Request) *wire.Response {
+func (r *Runner) Quick(req *wire.Request) *wire.Response { return r.quick(req, nil) }
+
+func (r *Runner) quick(req *wire.Request, meter *cputime.Meter) *wire.Response {
 	view := r.view.Load()
 	if req.Read == nil || req.Datacenter != "" || view == nil {
 		return nil
@@ -111,7 +112,7 @@ func (r *Runner) Quick(req *wire.Request) *wire.Response {
 	if req.Trace {
 		t.Response.Trace = []wire.Span{{Node: r.node.Config().Name, Stage: "agree"}}
 	}
-	r.read(&t)
+	meter.Run(func() { r.read(&t) })
 	// Check after the read: the lease must still have held then, and must not have been given up meanwhile.
 	if now, wall := r.clocks(); r.inbox.isClosed() || !r.view.Load().Allows(req.Read, now, wall, index) {
 		return nil
@@ -122,9 +123,9 @@ func (r *Runner) Quick(req *wire.Request) *wire.Response {
 	return t.Response
 }
 
-func (r *Runner) finish(res result) *wire.Response {
+func (r *Runner) finish(res result, meter *cputime.Meter) *wire.Response {
 	if res.read != nil {
-		r.read(res.read)
+		meter.Run(func() { r.read(res.read) })
 		return res.read.Response
 	}
 	return res.resp

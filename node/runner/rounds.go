@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"concord/catalog"
-	"concord/internal/waittime"
+	"concord/internal/cputime"
 	"concord/wire"
 )
 
@@ -63,7 +63,7 @@ func (r *Runner) askQuorum() result {
 }
 
 // confirmed answers a consistent read at the leader after a shared round; nil: it needs a request of its own.
-func (r *Runner) confirmed(ctx context.Context, req *wire.Request) *wire.Response {
+func (r *Runner) confirmed(ctx context.Context, req *wire.Request, meter *cputime.Meter) *wire.Response {
 	if req.Read == nil || req.Read.Consistency != wire.Consistent || req.Read.MinIndex > 0 || req.Datacenter != "" ||
 		req.Trace || req.Timeout > 0 {
 		return nil
@@ -72,10 +72,9 @@ func (r *Runner) confirmed(ctx context.Context, req *wire.Request) *wire.Respons
 	if view := r.view.Load(); page || view == nil || !view.Leads {
 		return nil
 	}
-	round, waited := r.rounds.join(), waittime.Begin(ctx)
+	round := r.rounds.join()
 	select {
 	case <-round.done:
-		waited()
 	case <-ctx.Done():
 		return abandoned()
 	}
@@ -87,7 +86,7 @@ func (r *Runner) confirmed(ctx context.Context, req *wire.Request) *wire.Respons
 	}
 	t, resp := *round.result.read, *round.result.read.Response
 	t.Query, t.Client, t.Response = req.Read.Query, r.node.Client(req), &resp
-	if r.read(&t); r.node.TokenMayCome(req, &resp) {
+	if meter.Run(func() { r.read(&t) }); r.node.TokenMayCome(req, &resp) {
 		return nil
 	}
 	return &resp
