@@ -50,6 +50,10 @@ func (h callHost) Reply(to Origin, resp *wire.Response) {
 		h.n.env.Reply(to.Token, h.n.lists.Complete(h.n.now, to.Token, resp))
 		return
 	}
+	if respond := h.n.cfg.Respond; respond != nil {
+		respond(to, resp)
+		return
+	}
 	h.n.env.Send(ResponseEnvelope(to, resp))
 }
 

@@ -102,6 +102,9 @@ type Config struct {
 	SwitchTime time.Duration
 	// RequestTimeout bounds a request that does not block.
 	RequestTimeout time.Duration
+	// Respond sends the response to another agent's request, for a driver that bounds the memory of responses; nil:
+	// Env.Send gets it.
+	Respond func(to Origin, resp *wire.Response)
 	// MaxRequests bounds the requests under way.
 	MaxRequests int
 	// Bounds limit the writes that a server has accepted.

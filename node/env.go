@@ -170,6 +170,8 @@ type ApplyDone struct {
 type Told struct {
 	To       Origin
 	Response *wire.Response
+	// Read has the query of another agent, for a driver that has no room for the response yet. Several may share it.
+	Read *ReadTask
 }
 
 // ReadTask asks for the answer to a query. If it came from a Token or Peer, the Env completes Response and answers.

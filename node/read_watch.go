@@ -181,6 +181,7 @@ type answerBatch struct {
 	g         *group
 	responses map[wire.Consistency]*wire.Response
 	told      []Told
+	read      *ReadTask // see Told
 	hasLease  bool
 }
 
@@ -206,7 +207,10 @@ func (t *answerBatch) add(wt *waiter) {
 		return
 	}
 	s.n.calls.Delivered(c)
-	t.told = append(t.told, Told{c.Origin, resp})
+	if t.read == nil && c.Origin.Peer != "" {
+		t.read = &ReadTask{Query: t.g.query, Copy: t.g.copy, Client: t.g.client}
+	}
+	t.told = append(t.told, Told{c.Origin, resp, t.read})
 }
 
 // leased asks for the lease once for all waiters.

@@ -27,7 +27,7 @@ type outbound struct {
 }
 
 // cancellations are those for one server. Only one message is under way, because each canceled query gets a response,
-// and a server closes a connection on which too many of those wait.
+// and those would hold up the responses to other reads.
 type cancellations struct {
 	outbound
 	untold []uint64      // the attempts, the oldest first

@@ -22,7 +22,7 @@ func (r *Runner) schedule(t *node.ReadTask) {
 	if start {
 		r.reads.started <- t
 	} else if refused != nil {
-		(*env)(r).Send(node.ResponseEnvelope(refused.To, refused.Response))
+		r.respond(refused.To, refused.Response)
 	}
 }
 

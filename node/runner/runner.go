@@ -84,7 +84,7 @@ type Runner struct {
 	meters   meters
 	pauses   pauses
 	reads    reads
-	large    large
+	rooms    rooms
 	rounds   rounds
 
 	confirmations confirmations
@@ -130,7 +130,7 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	r := &Runner{
 		opts: opts, start: time.Now(), log: opts.Log, named: map[string]hclog.Logger{},
 		inbox: newMailbox[event](inboxLimit), waiters: map[uint64]*waiter{}, stopped: make(chan struct{}),
-		large: large{claimed: map[uint64]int{}},
+		rooms: newRooms(),
 	}
 	r.inboxes = [...]*mailbox[event]{node.Vital: r.inbox.beside(inboxLimit), node.Prompt: r.inbox.beside(inboxLimit),
 		node.Ordinary: r.inbox, node.Bulk: r.inbox.beside(bulkLimit)}
@@ -146,7 +146,7 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	}
 	cfg.LAN.Swim.Wall, cfg.WAN.Swim.Wall = time.Now, time.Now
 	r.meters.attach(&cfg)
-	cfg.Appends = new(replication).note
+	cfg.Appends, cfg.Respond = new(replication).note, r.respond
 	n, err := node.New(cfg, (*env)(r), prng.New(opts.Seed), disk)
 	if err != nil {
 		return nil, err
@@ -193,6 +193,11 @@ func (r *Runner) Start() {
 	}
 	for range cap(r.reads.started) {
 		r.goWorker(r.readWorker)
+	}
+	if r.opts.Disk != nil {
+		for _, m := range r.rooms.bySize {
+			r.goWorker(func() { r.answerDeferred(m) })
+		}
 	}
 }
 

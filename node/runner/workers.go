@@ -92,11 +92,12 @@ const tellAtOnce = 32
 // tell gives callers the change that they waited for. Each then does some work and asks again. If thousands woke at
 // once, everything else would wait until all are done, even the loop.
 func (r *Runner) tell(answers []answer) {
+	var last lastTold
 	for i, a := range answers {
 		if a.waiter != nil {
 			a.waiter.reply <- result{resp: a.Response}
 		} else {
-			(*env)(r).Send(node.ResponseEnvelope(a.To, a.Response))
+			r.answerBlocking(&a.Told, &last)
 		}
 		if i%tellAtOnce == tellAtOnce-1 {
 			runtime.Gosched()

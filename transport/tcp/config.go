@@ -66,7 +66,8 @@ type Config struct {
 	Preconnect bool
 	// MaxFrame bounds a payload in bytes.
 	MaxFrame int
-	// QueueLen and QueueBytes bound the messages that wait for one peer, including those being written.
+	// QueueLen and QueueBytes bound the messages that wait for one peer, including those being written. Only MaxHeld
+	// bounds responses.
 	QueueLen, QueueBytes int
 	// MaxHeld bounds the bytes of answers that nobody reads, and of frames that do not end, over all connections.
 	MaxHeld int

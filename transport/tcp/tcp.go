@@ -58,6 +58,11 @@ func (t *Transport) Start(h transport.Handler) { t.inner.Start(h) }
 // Send queues an envelope for its peer and returns at once. From then on the payload belongs to the transport.
 func (t *Transport) Send(e transport.Envelope) { t.inner.Send(e) }
 
+// Respond is Send for a response, which overtakes the queued ones if its Lane is Urgent. With done, the caller bounds
+// the memory of its responses, and they do not count toward Config.MaxHeld. done is called once, when the response has
+// been written or dropped, and tells whether the connection is still open. It must not block.
+func (t *Transport) Respond(e transport.Envelope, done func(open bool)) { t.inner.Respond(e, done) }
+
 // The errors of Probe that show a running peer, with which this side cannot authenticate.
 var (
 	ErrSecret      = stream.ErrSecret

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/internal/unsent"
 	"concord/transport"
 	"concord/transport/network"
 )
@@ -38,13 +39,14 @@ type conn struct {
 	id               uint64      // its name for the handler; 0: this side opened it
 	from             netip.Addr
 	sender           transport.Identity
-	answers          queue
-	large            large // answers in parts
-	parts            bool  // the other side takes such ones
+	answers          answers
+	waiting          atomic.Int64 // bytes of answers that are queued, or being written
+	unread           atomic.Bool  // the log has said that the other side does not read
+	parts            bool         // the other side takes answers in parts
 	writer           sync.Once
 	ended            chan struct{} // closed with it
 	held             atomic.Int64  // bytes of memory that wait for the other side
-	since            atomic.Int64  // when held was 0, or the other side read a part
+	since            atomic.Int64  // when held was 0, or the other side last read something
 }
 
 func (t *Transport) now() int64 { return int64(time.Since(t.start)) }
@@ -59,7 +61,8 @@ func (t *Transport) SetMaxConnsPerIP(n int) {
 // admit registers a connection that another side opened. If there are too many, it closes the least useful one; if all
 // are in use, the new one.
 func (t *Transport) admit(nc net.Conn) *conn {
-	c := &conn{Conn: nc, from: ipOf(nc.RemoteAddr()), answers: newQueue(&t.cfg), ended: make(chan struct{})}
+	c := &conn{Conn: nc, from: ipOf(nc.RemoteAddr()), ended: make(chan struct{})}
+	c.answers.more = make(chan struct{}, 1)
 	c.opened = t.now()
 	c.heard.Store(c.opened)
 	t.mu.Lock()
@@ -98,7 +101,7 @@ func (t *Transport) admit(nc net.Conn) *conn {
 		t.dismiss(worst)
 	}
 	t.part.Settle()
-	t.tune(nc, unsentResponses)
+	t.tune(nc, unsent.Responses)
 	return c
 }
 
@@ -201,7 +204,7 @@ func (t *Transport) drop(c *conn) {
 	t.mu.Unlock()
 	if c.id != 0 {
 		close(c.ended)
-		t.hold(c, -payloadBytes(c.answers.close())-c.large.close())
+		t.release(c, false, c.answers.close()...)
 	}
 }
 
@@ -219,7 +222,7 @@ func (t *Transport) forget(c *conn) {
 }
 
 // hold counts memory that waits for another side to send, or to read. If all connections hold too much, it closes the
-// one that has held some for longest. Closing that one costs its client only patience. A single answer may be larger.
+// one that has made no progress for longest. A single answer may be larger.
 func (t *Transport) hold(c *conn, n int) {
 	if n == 0 {
 		return
@@ -239,19 +242,19 @@ func (t *Transport) hold(c *conn, n int) {
 	}
 	t.mu.Unlock()
 	if worst != nil && (worst != c || c.held.Load() != int64(n)) {
-		worst.Close()
+		if worst.Close() == nil {
+			t.log.Warn("transport: closed a connection: unread responses and incomplete messages take too much memory",
+				"peer", worst.RemoteAddr().String())
+		}
 	}
 }
 
-// These bound what waits in a socket beyond the data in flight. Otherwise megabytes wait there, and on a slow link the
-// writer sees no progress for longer than WriteTimeout. Small responses queue behind those bytes. Entries and snapshots
-// have a lane of their own, and need more to keep a fast link busy while the writer waits for a processor.
-const (
-	unsentResponses = 128 << 10
-	unsentMessages  = 1 << 20
-)
+// unsentMessages bounds what waits in a socket that this side opened. Entries and snapshots have a lane of their own,
+// and need more than responses to keep a fast link busy while the writer waits for a processor.
+const unsentMessages = 1 << 20
 
-func (t *Transport) tune(c net.Conn, unsent int) {
+func (t *Transport) tune(c net.Conn, maxUnsent int) {
+	unsent.Limit(c, maxUnsent)
 	if c, ok := c.(network.AckTimeouter); ok {
 		c.SetAckTimeout(t.cfg.AckTimeout)
 	}
@@ -260,7 +263,7 @@ func (t *Transport) tune(c net.Conn, unsent int) {
 	}
 	if tcp, ok := c.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
-			setOptions(raw, t.cfg.AckTimeout, unsent)
+			setOptions(raw, t.cfg.AckTimeout)
 		}
 	}
 }

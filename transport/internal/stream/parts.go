@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"sync"
 
 	"concord/transport"
 )
@@ -37,98 +36,29 @@ func versionOf(class transport.Class) byte {
 	return withParts - 1
 }
 
-// large are the answers that wait to be written in parts, each in its turn.
-type large struct {
-	mu     sync.Mutex
-	next   uint32
-	all    []*parted
-	closed bool
-}
-
-// parted is an answer of which a part may be written already.
-type parted struct {
-	number uint32
-	left   []byte
-	size   int
-}
-
-// add tells whether the answer can be written.
-func (l *large) add(payload []byte) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
-		return false
-	}
-	l.next++
-	l.all = append(l.all, &parted{l.next, payload, len(payload)})
-	return true
-}
-
-// turn returns the answer whose turn it is, nil if there is none.
-func (l *large) turn() *parted {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.all) == 0 {
-		return nil
-	}
-	a := l.all[0]
-	l.all = append(l.all[1:], a)
-	return a
-}
-
-func (l *large) remove(a *parted) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i, other := range l.all {
-		if other == a {
-			l.all = append(l.all[:i], l.all[i+1:]...)
-			return
-		}
-	}
-}
-
-func (l *large) empty() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.all) == 0
-}
-
-// close returns how many bytes were not written.
-func (l *large) close() (size int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, a := range l.all {
-		size += a.size
-	}
-	l.all, l.closed = nil, true
-	return size
-}
-
-// writePart writes the next part of an answer. It tells whether the connection can still be used.
-func (t *Transport) writePart(c *conn, a *parted) bool {
-	n := min(len(a.left), partSize)
+// writePart writes the next part of an answer.
+func (t *Transport) writePart(c *conn, a *answer) error {
+	left := a.payload[a.written:]
+	n := min(len(left), partSize)
 	head := uint32(aPart | n)
-	if n == len(a.left) {
+	if n == len(left) {
 		head |= theLast
 	}
 	p := make([]byte, 0, headSize+n)
-	for _, word := range []uint32{head, a.number, uint32(a.size)} {
+	for _, word := range []uint32{head, a.number, uint32(len(a.payload))} {
 		p = binary.BigEndian.AppendUint32(p, word)
 	}
-	if err := writeAll(c, append(p, a.left[:n]...), t.cfg.WriteTimeout); err != nil {
-		c.Close()
-		return false
+	if err := writeAll(c, append(p, left[:n]...), t.cfg.WriteTimeout); err != nil {
+		return err
 	}
-	a.left = a.left[n:]
+	a.written += n
 	c.since.Store(t.now()) // its client reads
-	if len(a.left) == 0 {
-		c.large.remove(a)
-		t.hold(c, -a.size)
+	if n == len(left) {
 		c.sent.Add(1)
 		t.count.sent.Add(1)
-		t.count.sentBytes.Add(uint64(a.size))
+		t.count.sentBytes.Add(uint64(len(a.payload)))
 	}
-	return true
+	return nil
 }
 
 // parts are the answers of which a part has come.

@@ -140,7 +140,7 @@ func (p *peer) flush(c *conn, frames [][]byte) {
 		return
 	}
 	p.makeRoom(c, frames)
-	if !p.t.write(c, frames) {
+	if p.t.write(c, frames) != nil {
 		p.tell(transport.Unreachable) // its reader notices that it is closed, and opens another one
 	}
 }
@@ -334,17 +334,17 @@ func (p *peer) retire() bool {
 }
 
 // write writes frames to a connection, or closes it.
-func (t *Transport) write(c *conn, frames [][]byte) bool {
+func (t *Transport) write(c *conn, frames [][]byte) error {
 	c.sent.Add(int64(len(frames)))
 	c.markUsed()
 	if err := writeFrames(c, frames, t.cfg.WriteTimeout); err != nil {
 		t.count.dropped.Add(uint64(len(frames)))
 		c.Close()
-		return false
+		return err
 	}
 	t.count.sent.Add(uint64(len(frames)))
 	t.count.sentBytes.Add(uint64(payloadBytes(frames)))
-	return true
+	return nil
 }
 
 // dialable tells whether an address is a real one, and not a label.

@@ -10,13 +10,12 @@ import (
 )
 
 // setOptions tunes a socket. A kernel that lacks an option keeps its default.
-func setOptions(raw syscall.RawConn, ackTimeout time.Duration, unsent int) {
+func setOptions(raw syscall.RawConn, ackTimeout time.Duration) {
 	raw.Control(func(fd uintptr) {
 		set := func(option, value int) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, option, value) }
 		set(unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())) // RFC 5482
 		// With few segments in flight only a timeout finds a loss. The first six then do not double, except with BBR.
 		set(unix.TCP_THIN_LINEAR_TIMEOUTS, 1)
-		set(unix.TCP_NOTSENT_LOWAT, unsent)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // setOptions does nothing: the system's own timeouts count.
-func setOptions(syscall.RawConn, time.Duration, int) {}
+func setOptions(syscall.RawConn, time.Duration) {}
 
 // socketProgress knows of no unacknowledged data, so no connection counts as stalled.
 func socketProgress(syscall.RawConn) (segments uint64, unacked bool) { return 0, false }

@@ -8,7 +8,6 @@ package stream
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -167,7 +166,8 @@ func (t *Transport) credentials() transport.Credentials {
 // Send queues an envelope for its peer and returns at once. From then on the payload belongs to the transport.
 func (t *Transport) Send(e transport.Envelope) {
 	if e.Conn != 0 {
-		t.answer(e)
+		e.Lane = transport.Ordinary
+		t.Respond(e, nil)
 		return
 	}
 	if len(e.Payload) > t.cfg.MaxFrame {
@@ -196,72 +196,6 @@ func (t *Transport) peer(k key) *peer {
 		t.wg.Go(p.run)
 	}
 	return p
-}
-
-// answer queues an answer for the connection that its asker opened. If there is no room, the connection is closed,
-// which tells the asker not to wait.
-func (t *Transport) answer(e transport.Envelope) {
-	t.mu.Lock()
-	c := t.inbound[e.Conn]
-	t.mu.Unlock()
-	if c == nil {
-		t.count.dropped.Add(1)
-		return
-	}
-	limit, inParts := t.cfg.MaxFrame, c.parts && len(e.Payload) > partSize
-	if inParts {
-		limit = maxAnswer
-	}
-	if len(e.Payload) > limit {
-		t.tooLarge(e)
-		return
-	}
-	t.hold(c, len(e.Payload))
-	if inParts && !c.large.add(e.Payload) || !inParts && c.answers.add(e.Payload) != queued {
-		t.hold(c, -len(e.Payload))
-		t.count.dropped.Add(1)
-		c.Close()
-		return
-	}
-	if inParts {
-		c.answers.signal()
-	}
-	c.writer.Do(func() { t.run(func() { t.writeAnswers(c) }) })
-}
-
-// Waiting is how many bytes of answers wait for the side that opened a connection.
-func (t *Transport) Waiting(conn uint64) int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if c := t.inbound[conn]; c != nil {
-		return int(c.held.Load())
-	}
-	return 0
-}
-
-func (t *Transport) writeAnswers(c *conn) {
-	for {
-		select {
-		case <-c.ended:
-			return
-		case <-c.answers.more:
-		}
-		frames := c.answers.take()
-		size := payloadBytes(frames)
-		written := t.write(c, frames)
-		c.answers.done(frames)
-		t.hold(c, -size)
-		if a := c.large.turn(); a != nil && written {
-			written = t.writePart(c, a)
-			c.answers.signal() // there may be more
-		}
-		if written && c.asks.Swap(false) {
-			written = writeAll(c, binary.BigEndian.AppendUint32(nil, renewal), t.cfg.WriteTimeout) == nil
-		}
-		if !written {
-			return
-		}
-	}
 }
 
 // accept takes the connections that others open.
@@ -320,13 +254,16 @@ func (t *Transport) serve(c *conn) {
 	if t.outdated(c) { // since it began
 		t.askForAnother(c)
 	}
-	t.read(c, h.from, h.class, func() bool {
-		if !c.answers.empty() || !c.large.empty() {
+	err = t.read(c, h.from, h.class, func() bool {
+		if c.waiting.Load() > 0 {
 			return false
 		}
 		t.goodbye(c, t.cfg.HelloTimeout)
 		return true
 	})
+	if timedOut(err) && c.waiting.Load() > 0 {
+		t.warnUnread(c)
+	}
 	if w, watches := t.handler.(transport.ConnWatcher); watches {
 		t.run(func() {
 			<-c.ended
