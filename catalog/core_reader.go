@@ -46,6 +46,31 @@ func (r *reader) scanRange(lo, hi []byte, fn func(key, value []byte) bool) {
 	}
 }
 
+// namesView is a View that can read keys for less than their values cost. store.KeyScanner has this method.
+type namesView interface {
+	ScanKeys(lo, hi []byte, fn func(key []byte) bool) error
+}
+
+// ScanKeys is View.Scan without the values, which the store then need not fetch. A View that wraps another needs this
+// as a method, or each scan of keys reads the values too.
+func ScanKeys(view View, lo, hi []byte, fn func(key []byte) bool) error {
+	if keys, ok := view.(namesView); ok {
+		return keys.ScanKeys(lo, hi, fn)
+	}
+	return view.Scan(lo, hi, func(key, _ []byte) bool { return fn(key) })
+}
+
+// eachKey is scan without the values.
+func (r *reader) eachKey(prefix []byte, fn func(key []byte) bool) {
+	r.eachKeyIn(prefix, prefixEnd(prefix), fn)
+}
+
+func (r *reader) eachKeyIn(lo, hi []byte, fn func(key []byte) bool) {
+	if r.err == nil {
+		r.fail(ScanKeys(r.view, lo, hi, func(key []byte) bool { return fn(key) && r.err == nil }))
+	}
+}
+
 func (r *reader) last(lo, hi []byte) (key, value []byte, ok bool) {
 	if r.err != nil {
 		return nil, nil, false
@@ -59,9 +84,11 @@ func (r *reader) last(lo, hi []byte) (key, value []byte, ok bool) {
 }
 
 // exists tells whether any key begins with prefix.
-func (r *reader) exists(prefix []byte) bool {
+func (r *reader) exists(prefix []byte) bool { return r.existsIn(prefix, prefixEnd(prefix)) }
+
+func (r *reader) existsIn(lo, hi []byte) bool {
 	found := false
-	r.scan(prefix, func(_, _ []byte) bool {
+	r.eachKeyIn(lo, hi, func([]byte) bool {
 		found = true
 		return false
 	})

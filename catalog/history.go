@@ -167,12 +167,8 @@ func (r *reader) history() *history {
 // Unused tells whether no command has ever changed a state.
 func Unused(view View) (bool, error) {
 	r := reader{view: view}
-	unused := true
-	r.scanRange([]byte{FirstKey}, []byte{LastKey}, func(_, _ []byte) bool {
-		unused = false
-		return false
-	})
-	return unused, r.err
+	used := r.existsIn([]byte{FirstKey}, []byte{LastKey})
+	return !used, r.err
 }
 
 // openHistory prepares a command for recording. Its time is never before that of the newest record.

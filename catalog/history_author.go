@@ -86,7 +86,7 @@ func (r *reader) wholeAccessor(prefix string) (string, *HistoryError) {
 		}
 		return len(found) < 2
 	}
-	r.scan(key(tableTokens, prefix), func(k, _ []byte) bool { return add(k[1:]) })
+	r.eachKey(key(tableTokens, prefix), func(k []byte) bool { return add(k[1:]) })
 	wanted := []byte(prefix)
 	r.scanRows(queueOthers, 0, lastIndex, func(row *historyRow) bool {
 		id := row.texts[textID]

@@ -168,7 +168,7 @@ func newLister(r *reader, h *history, q *HistoryQuery) *lister {
 // hosts are the nodes that have a service, as parts.
 func (r *reader) hosts(service string) map[string]bool {
 	hosts, prefix := map[string]bool{}, key(tableServices, fold(service))
-	r.scan(prefix, func(k, _ []byte) bool {
+	r.eachKey(prefix, func(k []byte) bool {
 		node, _, _ := cut(string(k[len(prefix):]))
 		hosts[node] = true
 		return true

@@ -59,7 +59,7 @@ func (q *KVKeysQuery) run(r *reader) Answer {
 	for end := prefixEnd(next); next != nil && bytes.Compare(next, end) < 0; {
 		from, useless := next, 0
 		next = nil
-		r.scanRange(from, end, func(k, _ []byte) bool {
+		r.eachKeyIn(from, end, func(k []byte) bool {
 			if l.add(k[1:]) {
 				useless = 0
 				return !q.First

@@ -25,8 +25,9 @@ type NewestFinder interface {
 	Newer(keys KeyRange, floor uint64) []KeyRange
 }
 
-// EachModifyIndex calls fn for each key in a range, in ascending order. The name is only valid during the call.
-func EachModifyIndex(view View, keys KeyRange, fn func(name []byte, index uint64)) error {
+// EachModifyIndex calls fn for each key in a range, in ascending order, with the size of the record that it had to read.
+// The name is only valid during the call.
+func EachModifyIndex(view View, keys KeyRange, fn func(name []byte, index uint64, size int)) error {
 	r := &reader{view: view}
 	r.scanRange(key(tableKV, keys.From), keys.end(), func(k, record []byte) bool {
 		index, err := entryModifyIndex(record)
@@ -34,7 +35,7 @@ func EachModifyIndex(view View, keys KeyRange, fn func(name []byte, index uint64
 			r.fail(fmt.Errorf("%w: KV entry %q", err, k[1:]))
 			return false
 		}
-		fn(k[1:], index)
+		fn(k[1:], index, len(record))
 		return true
 	})
 	return r.err
@@ -48,7 +49,7 @@ func (r *reader) prefixIndex(prefix string) uint64 {
 	if finder, ok := r.view.(NewestFinder); ok {
 		index, err = finder.Newest(keys, index)
 	} else {
-		err = EachModifyIndex(r.view, keys, func(_ []byte, modified uint64) { index = max(index, modified) })
+		err = EachModifyIndex(r.view, keys, func(_ []byte, modified uint64, _ int) { index = max(index, modified) })
 	}
 	r.fail(err)
 	return index

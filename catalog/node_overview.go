@@ -187,7 +187,7 @@ func (*UsageQuery) redact(s *redactor, v any) any { return s.demand(v, acl.Opera
 func (q *UsageQuery) run(r *reader) Answer {
 	u := &Usage{Kinds: map[string]uint64{}}
 	count := func(table byte, n *uint64) {
-		r.scan(key(table), func(_, _ []byte) bool { *n++; return true })
+		r.eachKey(key(table), func([]byte) bool { *n++; return true })
 	}
 	if q.Keys {
 		count(tableKV, &u.Keys)

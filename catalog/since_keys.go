@@ -68,7 +68,7 @@ func (k *keyChangeFinder) add(t Touch) {
 			return
 		}
 	case !k.list.reads(acl.Key, t.Name):
-		k.hidden, k.hiddenLeft = k.hidden || k.hasKey(t.Name), true
+		k.hidden, k.hiddenLeft = k.hidden || k.isStored(t.Name), true
 		return
 	}
 	if name, folder := k.list.cut(t.Name); t.Tree && !folder {
@@ -97,22 +97,25 @@ func (k *keyChangeFinder) entries(size int) *Changes {
 
 // listedNames lists a folder while the viewer may read any key in it.
 func (k *keyChangeFinder) listedNames() *Changes {
-	list, keys := []string{}, keyScanner{viewer: k.list.viewer}
+	list := []string{}
 	for _, name := range slices.Sorted(maps.Keys(k.names)) {
-		there := !k.names[name] && k.hasKey(name)
-		if k.names[name] {
-			keys.scan(k.reader, name, "", func(_, _ []byte) bool {
-				there = true
-				return false
-			})
-		}
-		if there {
+		if folder := k.names[name]; folder && k.hasReadableKey(name) || !folder && k.isStored(name) {
 			list = append(list, name)
 		} else {
 			k.removed = append(k.removed, Removed{Key: name})
 		}
 	}
 	return &Changes{Changed: list, Removed: k.removed}
+}
+
+// isStored tells whether there is a key, without reading its value.
+func (k *keyChangeFinder) isStored(name string) bool {
+	return k.existsIn(key(tableKV, name), key(tableKV, name, "\x00"))
+}
+
+func (k *keyChangeFinder) hasReadableKey(folder string) bool {
+	first := KVKeysQuery{Prefix: folder, First: true, viewer: k.list.viewer}
+	return len(first.run(k.reader).Value.([]string)) > 0
 }
 
 // maxSearchedKeys bounds the keys that storedTouches looks at. A narrow reader gets far fewer, because most may be

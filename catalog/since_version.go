@@ -15,7 +15,7 @@ func VersionIndex(view View, q Query, index uint64) (uint64, error) {
 	if q, ok := q.(*HealthServiceQuery); ok && q.gatewayKind() != "" {
 		entries := entryKey(q.gatewayKind(), "")
 		var gateways []Topic
-		r.scan(entries, func(k, _ []byte) bool {
+		r.eachKey(entries, func(k []byte) bool {
 			gateways = append(gateways, topicService(string(k[len(entries):])))
 			return true
 		})

@@ -21,7 +21,7 @@ type usage struct {
 const (
 	// countingRest is how many times the duration of a count passes before the next one.
 	countingRest = 50
-	// keysRest is the same for keys. They are counted even if nothing has changed, and that reads all their values.
+	// keysRest is the same for keys. They are counted even if nothing has changed, and small values are read with them.
 	keysRest = 250
 	// fewInstances are counted after every change.
 	fewInstances = 1000

@@ -34,6 +34,12 @@ type Reader interface {
 	Last(lo, hi []byte) (key, value []byte, ok bool, err error)
 }
 
+// KeyScanner is a Reader that keeps some values apart from their keys, so that keys alone cost less to read.
+type KeyScanner interface {
+	// ScanKeys is Scan without the values. It does not notice the damage of a value that is stored apart.
+	ScanKeys(lo, hi []byte, fn func(key []byte) bool) error
+}
+
 // Snapshot is the store as it was at one moment, whatever is written later. It is safe for
 // concurrent use.
 type Snapshot interface {

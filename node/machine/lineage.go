@@ -108,6 +108,14 @@ func (v upperView) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	})
 }
 
+func (v upperView) ScanKeys(lo, hi []byte, fn func(key []byte) bool) error {
+	var seen []byte
+	return catalog.ScanKeys(v.r, inHalf(lo, true), inHalf(hi, true), func(k []byte) bool {
+		seen = append(seen[:0], k...)
+		return fn(outOfHalf(seen))
+	})
+}
+
 func (v upperView) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 	key, value, ok, err = v.r.Last(inHalf(lo, true), inHalf(hi, true))
 	return outOfHalf(key), value, ok, err

@@ -315,7 +315,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 	}
 	txn := line.txn(batch)
 	r, topics, err := catalog.ApplyAt(out.Applied.Newest, txn, line.index(e.Index), e.Origin, cmd, &m.known)
-	m.ranges.touch(line.index(e.Index), topics)
+	m.ranges.touch(line.index(e.Index), topics, len(e.Data))
 	m.keyChanges.note(line.index(e.Index), topics)
 	m.journal.note(line.index(e.Index), topics, &m.known)
 	if out.Topics == nil { // the commands of a batch are mostly alike

@@ -17,7 +17,7 @@ import (
 //
 // A write raises the bound before the store has it. A reader lowers the bounds of what it had to scan.
 type ranges struct {
-	span  int // about how many keys a range should have
+	span  int // about the weight that a range should have
 	mu    sync.Mutex
 	all   []keyRange // in order. Each ends where the next begins, and the first begins at "".
 	bytes int
@@ -27,11 +27,15 @@ type keyRange struct {
 	from   string
 	newest uint64 // no key in it has a greater ModifyIndex,
 	since  uint64 // in any state from this index on
-	writes int    // since it was last cut
+	writes int    // their weight, since it was last cut
 }
 
 // maxRangeBytes bounds the memory of ranges. Beyond it, they get longer.
 const maxRangeBytes = 1 << 20
+
+// weightOf is how many small records can be read in the time of a record of some size. The ModifyIndex of a key can
+// only be read together with its value, so a range has fewer keys if their values are large.
+func weightOf(size int) int { return 1 + size>>11 }
 
 func (r *keyRange) size() int { return 40 + len(r.from) }
 
@@ -76,8 +80,8 @@ func (rs *ranges) shrink() {
 	}
 }
 
-// touch notes the keys that the command of an index writes.
-func (rs *ranges) touch(index uint64, topics []catalog.Topic) {
+// touch notes the keys that the command of an index writes. The command has so many bytes.
+func (rs *ranges) touch(index uint64, topics []catalog.Topic, size int) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, t := range topics {
@@ -85,7 +89,7 @@ func (rs *ranges) touch(index uint64, topics []catalog.Topic) {
 			continue
 		}
 		i := rs.find(t.Name)
-		if rs.all[i].writes++; rs.all[i].writes > rs.span {
+		if rs.all[i].writes += weightOf(size / len(topics)); rs.all[i].writes > rs.span {
 			i = rs.cut(t.Name)
 		}
 		rs.all[i].newest = index
@@ -154,6 +158,10 @@ type rangedView struct {
 	applied uint64
 }
 
+func (v *rangedView) ScanKeys(lo, hi []byte, fn func(key []byte) bool) error {
+	return catalog.ScanKeys(v.View, lo, hi, fn)
+}
+
 // Index implements catalog.Indexed.
 func (v *rangedView) Index() uint64 { return v.applied }
 
@@ -184,17 +192,18 @@ func (v *rangedView) Newer(keys catalog.KeyRange, floor uint64) (parts []catalog
 
 // scan returns the greatest ModifyIndex in a range, and tells the ranges what it has seen.
 func (v *rangedView) scan(keys catalog.KeyRange) (newest uint64, err error) {
-	piece, count := bounded{KeyRange: keys}, 0
-	err = catalog.EachModifyIndex(v.View, keys, func(name []byte, index uint64) {
-		if count++; count%(2*v.ranges.span) == 0 {
-			piece.To = string(name)
+	piece, weight, lastCut := bounded{KeyRange: keys}, 0, 0
+	err = catalog.EachModifyIndex(v.View, keys, func(name []byte, index uint64, size int) {
+		if weight-lastCut >= 2*v.ranges.span {
+			piece.To, lastCut = string(name), weight
 			v.ranges.learn(piece, false, v.applied)
 			piece = bounded{KeyRange: catalog.KeyRange{From: piece.To, To: keys.To}}
 		}
+		weight += weightOf(size)
 		piece.newest, newest = max(piece.newest, index), max(newest, index)
 	})
 	if err == nil {
-		v.ranges.learn(piece, count < v.ranges.span, v.applied)
+		v.ranges.learn(piece, weight < v.ranges.span, v.applied)
 	}
 	return newest, err
 }

@@ -183,7 +183,7 @@ func TestRangesAreBounded(t *testing.T) {
 	long := strings.Repeat("k", 8000)
 	name := func(i uint64) string { return long + fmt.Sprint(i*7%1000) }
 	for i := range uint64(1000) {
-		rs.touch(i, []catalog.Topic{{Kind: catalog.TopicKV, Name: name(i)}})
+		rs.touch(i, []catalog.Topic{{Kind: catalog.TopicKV, Name: name(i)}}, 0)
 	}
 	require.LessOrEqual(t, len(rs.all), 1+maxRangeBytes/8000)
 	for i := range uint64(1000) {

@@ -34,7 +34,7 @@ const (
 // begin gives an empty store its filter at once, because that takes no scan.
 func (a *absences) begin(s *pebbleStore) {
 	empty := true
-	if s.Scan(nil, nil, func(_, _ []byte) bool { empty = false; return false }) == nil && empty {
+	if s.ScanKeys(nil, nil, func([]byte) bool { empty = false; return false }) == nil && empty {
 		a.filter.Store(newKeyFilter(0))
 	}
 }
@@ -126,7 +126,7 @@ func (f *keyFilter) mayHave(key []byte) bool {
 func (f *keyFilter) addAll(s *pebbleStore) (keys int64, err error) {
 	for from, more := []byte(nil), true; more && err == nil; {
 		more = false
-		err = s.Scan(from, nil, func(key, _ []byte) bool {
+		err = s.ScanKeys(from, nil, func(key []byte) bool {
 			f.add(key)
 			if keys++; keys%scanStep == 0 {
 				from, more = append(bytes.Clone(key), 0), true

@@ -32,7 +32,6 @@ func withBlob(t *testing.T) (mem *vfs.MemFS, name string) {
 	for i := range 10 {
 		require.NoError(t, commit(s, fmt.Sprint(i), largeValue()))
 	}
-	require.NoError(t, commit(s, "!", nil)) // Open reads the first value
 	require.NoError(t, s.Flush())
 	require.NoError(t, s.Close())
 	names, err := mem.List("db")
@@ -72,6 +71,30 @@ func TestAStoreThatLacksABlobFileIsRefused(t *testing.T) {
 		_, err := openStore("db", Options{FS: mem})
 		require.ErrorIs(t, err, store.ErrDamaged)
 	}
+}
+
+func TestAScanOfKeysNeedsNoBlobFile(t *testing.T) {
+	t.Parallel()
+	mem, name := withBlob(t)
+	s := openWorking(t, mem)
+	require.NoError(t, mem.Remove(name))
+	snap, err := s.NewSnapshot()
+	require.NoError(t, err)
+	for _, r := range []store.KeyScanner{s, snap.(store.KeyScanner)} {
+		for last, want := range map[string]string{"4": "234", "9": "2345"} {
+			seen := ""
+			require.NoError(t, r.ScanKeys([]byte("2"), []byte("6"), func(key []byte) bool {
+				seen += string(key)
+				return string(key) != last
+			}))
+			require.Equal(t, want, seen)
+		}
+	}
+	keys, err := newKeyFilter(0).addAll(s)
+	require.NoError(t, err)
+	require.EqualValues(t, 10, keys)
+	require.NoError(t, snap.Close())
+	require.ErrorIs(t, snap.(store.KeyScanner).ScanKeys(nil, nil, nil), store.ErrClosed)
 }
 
 func TestDamagedBlob(t *testing.T) {

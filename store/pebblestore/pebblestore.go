@@ -77,6 +77,7 @@ func (o Options) withDefaults() Options {
 // unexported field, compiles Pebble's generic types again. That takes seconds for each such package.
 type Store interface {
 	store.Store
+	store.KeyScanner // as are its snapshots
 	// Verify reads all files, and reports their damage.
 	Verify(ctx context.Context, pace func(bytes int) error) error
 	// Salvage passes each readable record to keep, and returns the ranges of keys that it could not read.

@@ -49,6 +49,15 @@ func (r reader) release(c io.Closer) error {
 
 // Scan calls fn for each key in [lo, hi) in order.
 func (r reader) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	return r.walk(lo, hi, true, fn)
+}
+
+// ScanKeys reads no blob file.
+func (r reader) ScanKeys(lo, hi []byte, fn func(key []byte) bool) error {
+	return r.walk(lo, hi, false, func(key, _ []byte) bool { return fn(key) })
+}
+
+func (r reader) walk(lo, hi []byte, withValues bool, fn func(key, value []byte) bool) error {
 	if err := r.s.enter(); err != nil {
 		return err
 	}
@@ -58,9 +67,11 @@ func (r reader) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 		return err
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		v, err := it.ValueAndErr()
-		if err != nil {
-			return r.s.explainRead(cmp.Or(err, r.release(it)))
+		var v []byte
+		if withValues {
+			if v, err = it.ValueAndErr(); err != nil {
+				return r.s.explainRead(cmp.Or(err, r.release(it)))
+			}
 		}
 		if !fn(it.Key(), v) {
 			break
@@ -96,6 +107,11 @@ func (s *pebbleStore) Get(key []byte) ([]byte, bool, error) { return reader{s, s
 // Scan calls fn for each key in [lo, hi) in order.
 func (s *pebbleStore) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return reader{s, s.db}.Scan(lo, hi, fn)
+}
+
+// ScanKeys implements store.KeyScanner.
+func (s *pebbleStore) ScanKeys(lo, hi []byte, fn func(key []byte) bool) error {
+	return reader{s, s.db}.ScanKeys(lo, hi, fn)
 }
 
 // Last returns copies of the greatest key in [lo, hi) and its value.

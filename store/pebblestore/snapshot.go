@@ -54,6 +54,14 @@ func (s *snapshot) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return reader{s.s, s.p}.Scan(lo, hi, fn)
 }
 
+func (s *snapshot) ScanKeys(lo, hi []byte, fn func(key []byte) bool) error {
+	if !s.gate.enter() {
+		return store.ErrClosed
+	}
+	defer s.gate.leave()
+	return reader{s.s, s.p}.ScanKeys(lo, hi, fn)
+}
+
 func (s *snapshot) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 	if !s.gate.enter() {
 		return nil, nil, false, store.ErrClosed
