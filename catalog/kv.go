@@ -236,10 +236,10 @@ func (a *applier) kvDeleteTree(prefix string) {
 		return
 	}
 	a.noteTree(prefix)
-	a.deleteRange(lo, prefixEnd(lo))
+	a.deleteAll(lo)
 	a.forgetLocks(prefix)
 	if ttls := key(tableKeyTTLs, prefix); a.exists(ttls) {
-		a.deleteRange(ttls, prefixEnd(ttls))
+		a.deleteAll(ttls)
 		a.touch(Topic{Kind: TopicKeyTTLs})
 	}
 	t := Topic{Kind: TopicKVTree, Name: prefix}

@@ -122,7 +122,7 @@ func (a *applier) deleteCoordinates(n *Node) {
 	if !a.exists(all) {
 		return
 	}
-	a.deleteRange(all, prefixEnd(all))
+	a.deleteAll(all)
 	a.touch(Topic{Kind: TopicCoordinates})
 	a.touch(topicCoordinate(n.Node))
 	a.retire(topicCoordinate(n.Node))
