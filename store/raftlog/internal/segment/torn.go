@@ -57,13 +57,15 @@ func mimics(p []byte, segment uint64, at, size int64) bool {
 		return true
 	}
 	// A sector that is not written stays zero, and those zeros could complete a header at the edge of its neighbour.
-	const edge = HeaderBytes - 1
+	// A length is not zero, so at most its first bytes lie in the missing sector.
+	const edge, ofLength = HeaderBytes - 1, 3
 	for from, to := 0, 0; from < len(p); from = to {
 		to = min(len(p), from+sector-int((at+int64(from))%sector))
-		var first, last [2 * edge]byte
-		copy(first[edge:], p[from:])
+		var first [ofLength + edge]byte
+		var last [2 * edge]byte
+		copy(first[ofLength:], p[from:])
 		copy(last[max(0, edge-to):edge], p[max(0, to-edge):to])
-		if s.finds(first[:], at+int64(from-edge)) || s.finds(last[:], at+int64(to-edge)) {
+		if s.finds(first[:], at+int64(from-ofLength)) || s.finds(last[:], at+int64(to-edge)) {
 			return true
 		}
 	}
@@ -87,6 +89,9 @@ func (s *search) finds(p []byte, at int64) bool {
 				return false
 			}
 			i += skip
+		}
+		for i+8+HeaderBytes <= len(p) && binary.BigEndian.Uint64(p[i:]) == 0 { // no length begins in the first five of them
+			i += 5
 		}
 		if n := int64(binary.BigEndian.Uint32(p[i:])); n == 0 || n > s.longest {
 			continue

@@ -230,6 +230,18 @@ func TestOrdinaryGroupsTakeOneSync(t *testing.T) {
 	require.True(t, mimics(bytes.Repeat([]byte{0, 1}, 2*maxChecksums), 3, 0, 16<<20), "the search is bounded")
 }
 
+// The search skips zeros, but no header among them.
+func TestAHeaderAmongZerosIsFound(t *testing.T) {
+	t.Parallel()
+	for at := HeaderBytes; at < 60; at++ {
+		for _, rest := range []int{0, 40} {
+			p := slices.Concat(make([]byte, at), forged(3, at)[:HeaderBytes], make([]byte, rest))
+			require.True(t, mimics(p, 3, 0, 16<<20), "at %d", at)
+			require.False(t, mimics(p, 4, 0, 16<<20), "at %d", at)
+		}
+	}
+}
+
 // BenchmarkAppend writes to a log that drops its older segments, as a busy server does. Half of the bytes of "dense"
 // groups could begin a header.
 func BenchmarkAppend(b *testing.B) {
@@ -249,6 +261,20 @@ func BenchmarkAppend(b *testing.B) {
 				at, err := l.Append(p)
 				require.NoError(b, err)
 				require.NoError(b, l.Drop(at.Segment-1))
+			}
+		})
+	}
+}
+
+// BenchmarkMimics searches the group of one large value.
+func BenchmarkMimics(b *testing.B) {
+	random := make([]byte, 100_000)
+	rand.NewChaCha8([32]byte{}).Read(random)
+	for name, p := range map[string][]byte{"random": random, "text": bytes.Repeat([]byte{'x'}, len(random)),
+		"zeros": make([]byte, len(random))} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				require.False(b, mimics(p, 3, 1000, 16<<20))
 			}
 		})
 	}
