@@ -77,8 +77,9 @@ type applier struct {
 
 	recorder
 
-	writer field.Coder
-	buffer []byte // of the last value that was set
+	writer   field.Coder
+	buffer   []byte // of the last value that was set
+	replaced []byte // see replacedEntry
 }
 
 // Apply applies the command at an index of the log, which must be greater than that of any earlier command. It returns
@@ -125,12 +126,12 @@ const (
 
 // recycle empties the applier. It keeps nothing of the command but memory.
 func (a *applier) recycle() {
-	live, topics, changes, buffer := a.live, a.topics, a.changes, a.buffer
-	if *a = (applier{}); max(len(topics), len(changes)) <= reusedItems && cap(buffer) <= reusedBytes {
+	live, topics, changes, buffer, replaced := a.live, a.topics, a.changes, a.buffer, a.replaced
+	if *a = (applier{}); max(len(topics), len(changes)) <= reusedItems && max(cap(buffer), cap(replaced)) <= reusedBytes {
 		clear(live)
 		clear(topics)
 		clear(changes)
-		a.live, a.topics, a.changes, a.buffer = live, topics[:0], changes[:0], buffer
+		a.live, a.topics, a.changes, a.buffer, a.replaced = live, topics[:0], changes[:0], buffer, replaced[:0]
 	}
 }
 

@@ -18,11 +18,13 @@ func (r *reader) fail(err error) {
 	}
 }
 
-func (r *reader) get(key []byte) ([]byte, bool) {
+func (r *reader) get(key []byte) ([]byte, bool) { return r.getInto([]byte{}, key) }
+
+func (r *reader) getInto(buffer, key []byte) ([]byte, bool) {
 	if r.err != nil {
 		return nil, false
 	}
-	value, ok, err := r.view.Get(key)
+	value, ok, err := GetInto(r.view, buffer, key)
 	if err != nil {
 		r.fail(err)
 		return nil, false
@@ -44,6 +46,19 @@ func (r *reader) scanRange(lo, hi []byte, fn func(key, value []byte) bool) {
 	if err != nil {
 		r.fail(err)
 	}
+}
+
+// bufferView is a View that can read a value into the caller's memory. store.BufferGetter has this method.
+type bufferView interface {
+	GetInto(buffer, key []byte) (value []byte, ok bool, err error)
+}
+
+// GetInto is View.Get, but may overwrite the buffer and return a part of it.
+func GetInto(view View, buffer, key []byte) (value []byte, ok bool, err error) {
+	if buffered, is := view.(bufferView); is {
+		return buffered.GetInto(buffer, key)
+	}
+	return view.Get(key)
 }
 
 // namesView is a View that can read keys for less than their values cost. store.KeyScanner has this method.

@@ -133,7 +133,7 @@ func (a *applier) kvWrite(c *KVWrite) (ok bool, refusal string) {
 		a.kvDeleteTree(c.Key)
 		return true, ""
 	}
-	old, exists := a.storedEntry(c.Key)
+	old, exists := a.replacedEntry(c.Key)
 	switch c.Op {
 	case KVCAS:
 		if exists != (c.Index != 0) || old.ModifyIndex != c.Index {
@@ -260,8 +260,23 @@ type storedEntry struct {
 	record []byte
 }
 
-func (r *reader) storedEntry(name string) (storedEntry, bool) {
-	record, ok := r.get(key(tableKV, name))
+func (r *reader) storedEntry(name string) (storedEntry, bool) { return r.storedEntryIn(nil, name) }
+
+// replacedEntry is storedEntry for a write. The first record of a command goes into the memory of an earlier command's
+// record, and the history needs it until the command ends. So no part of it may get into a result.
+func (a *applier) replacedEntry(name string) (storedEntry, bool) {
+	if len(a.replaced) > 0 {
+		return a.storedEntry(name)
+	}
+	e, exists := a.storedEntryIn(a.replaced, name)
+	if exists {
+		a.replaced = e.record
+	}
+	return e, exists
+}
+
+func (r *reader) storedEntryIn(buffer []byte, name string) (storedEntry, bool) {
+	record, ok := r.getInto(buffer, key(tableKV, name))
 	if !ok {
 		return storedEntry{}, false
 	}

@@ -66,6 +66,12 @@ type Batch interface {
 	Close() error
 }
 
+// BufferGetter is a Batch that can read a value without allocating memory for it.
+type BufferGetter interface {
+	// GetInto is Get, but may overwrite the buffer and return a part of it.
+	GetInto(buffer, key []byte) (value []byte, ok bool, err error)
+}
+
 // Durability says whether a committed batch survives a crash.
 type Durability uint8
 

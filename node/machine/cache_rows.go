@@ -25,11 +25,13 @@ type rowBatch struct {
 	committed bool
 }
 
-func (b *rowBatch) Get(key []byte) ([]byte, bool, error) {
+func (b *rowBatch) Get(key []byte) ([]byte, bool, error) { return b.GetInto([]byte{}, key) }
+
+func (b *rowBatch) GetInto(buffer, key []byte) ([]byte, bool, error) {
 	if row := b.rows.entries[string(key)]; row != nil {
-		return bytes.Clone(row.value), true, nil
+		return append(buffer[:0], row.value...), true, nil
 	}
-	value, ok, err := b.Batch.Get(key)
+	value, ok, err := catalog.GetInto(b.Batch, buffer, key)
 	if ok && err == nil && len(key) > 0 && key[0] >= catalog.FirstKey {
 		b.keep(string(key), value)
 	}

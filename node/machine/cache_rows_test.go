@@ -57,6 +57,14 @@ func TestCachedRowsAreThoseOfTheBatch(t *testing.T) {
 				require.NoError(t, err)
 				was = bytes.Clone(got)
 			},
+			"get into a buffer": func(t *rapid.T) {
+				key := keys.Draw(t, "key")
+				want, _, _ := b.Batch.Get(key)
+				value, _, err := b.GetInto([]byte("a used buffer"), key)
+				require.NoError(t, err)
+				require.True(t, bytes.Equal(want, value))
+				clear(value) // it is the caller's
+			},
 			"set": func(t *rapid.T) {
 				size := rapid.SampledFrom([]int{1, 20, maxEntryBytes + 1}).Draw(t, "size")
 				require.NoError(t, b.Set(keys.Draw(t, "key"), bytes.Repeat([]byte{rapid.Byte().Draw(t, "byte")}, size)))

@@ -127,6 +127,10 @@ type upperTxn struct {
 	b store.Batch
 }
 
+func (t upperTxn) GetInto(buffer, key []byte) ([]byte, bool, error) {
+	return catalog.GetInto(t.b, buffer, inHalf(key, true))
+}
+
 func (t upperTxn) Set(key, value []byte) error { return t.b.Set(inHalf(key, true), value) }
 func (t upperTxn) Delete(key []byte) error     { return t.b.Delete(inHalf(key, true)) }
 func (t upperTxn) DeleteRange(lo, hi []byte) error {

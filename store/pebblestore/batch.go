@@ -22,8 +22,9 @@ type batch struct {
 	// unread is the error of a read that failed. The writes may depend on it, so the batch cannot commit.
 	unread error
 
-	writes *writeSet // nil: the batch is never read, and b has them all
-	ranges bool      // a range was deleted, and writes has only what came later
+	memory *batchMemory // has writes and b; nil with writes
+	writes *writeSet    // nil: the batch is never read, and b has them all
+	ranges bool         // a range was deleted, and writes has only what came later
 
 	written int    // bytes of all values
 	spill   *spill // nil: they are in memory
@@ -34,11 +35,18 @@ type batch struct {
 
 // NewBatch returns an empty batch, which reads its own writes.
 func (s *pebbleStore) NewBatch() store.Batch {
-	ws := s.spare.Swap(nil)
-	if ws == nil {
-		ws = newWriteSet()
+	m := s.spare.Swap(nil)
+	if m == nil {
+		m = &batchMemory{newWriteSet(), s.db.NewBatch(pebble.WithMaxRetainedSizeBytes(keptBytes)), s.db.NewIndexedBatch()}
 	}
-	return &batch{s: s, b: s.db.NewBatch(pebble.WithMaxRetainedSizeBytes(keptBytes)), writes: ws}
+	return &batch{s: s, b: m.plain, memory: m, writes: m.writes}
+}
+
+// batchMemory is what the next batch uses again. Pebble's own pool of batches is emptied by garbage collections, which
+// large values make frequent, and a new batch grows by copying.
+type batchMemory struct {
+	writes         *writeSet
+	plain, indexed *pebble.Batch
 }
 
 // NewWriteBatch returns an empty batch that cannot be read from, and so costs less.
@@ -141,15 +149,15 @@ func (b *batch) look() (reader, error) {
 	if err := b.readable(); err != nil {
 		return reader{}, err
 	}
-	if !b.b.Indexed() { // then it is still empty
-		b.b.Close()
-		b.b = b.s.db.NewIndexedBatch()
-	}
+	b.b = b.memory.indexed // the plain one is still empty
 	return reader{b.s, b.b}, b.pass()
 }
 
-func (b *batch) Get(key []byte) ([]byte, bool, error) {
-	value, ok, err := b.get(key)
+func (b *batch) Get(key []byte) ([]byte, bool, error) { return b.GetInto(nil, key) }
+
+// GetInto implements store.BufferGetter.
+func (b *batch) GetInto(buffer, key []byte) ([]byte, bool, error) {
+	value, ok, err := b.get(buffer, key)
 	if ok && err == nil {
 		value, err = b.spill.value(key, value)
 	}
@@ -173,7 +181,7 @@ func (s *pebbleStore) endIfDamaged(err error) error {
 	return s.failure()
 }
 
-func (b *batch) get(key []byte) ([]byte, bool, error) {
+func (b *batch) get(buffer, key []byte) ([]byte, bool, error) {
 	if err := b.readable(); err != nil {
 		return nil, false, err
 	}
@@ -186,13 +194,13 @@ func (b *batch) get(key []byte) ([]byte, bool, error) {
 	case w != nil:
 		return bytes.Clone(w.value), true, nil
 	case b.ranges:
-		value, ok, err := reader{b.s, b.b}.Get(key)
+		value, ok, err := reader{b.s, b.b}.getInto(buffer, key)
 		b.churn.read(key, value)
 		return value, ok, err
 	case b.s.absent.lacks(key):
 		return nil, false, nil
 	}
-	value, ok, err := b.s.Get(key)
+	value, ok, err := reader{b.s, b.s.db}.getInto(buffer, key)
 	b.churn.read(key, value)
 	if !ok && err == nil {
 		b.s.absent.searchedInVain(b.s)
@@ -271,10 +279,15 @@ func (b *batch) Close() error {
 		return nil
 	}
 	b.ended = true
-	if ws := b.writes; ws != nil {
-		b.writes = nil
-		ws.forget()
-		b.s.spare.Store(ws)
+	m := b.memory
+	if m == nil {
+		return b.b.Close()
 	}
-	return errors.Join(b.spill.close(), b.b.Close())
+	b.memory, b.writes = nil, nil
+	if b.b.Count() <= keptWrites { // or its index would stay large
+		m.writes.forget()
+		b.b.Reset()
+		b.s.spare.Store(m)
+	}
+	return b.spill.close()
 }

@@ -100,7 +100,7 @@ type pebbleStore struct {
 	rewrites rewrites
 
 	absent absences
-	spare  atomic.Pointer[writeSet] // of the last batch
+	spare  atomic.Pointer[batchMemory] // of the last batch
 
 	dir           string
 	fileSize      int64

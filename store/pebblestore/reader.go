@@ -16,7 +16,10 @@ type reader struct {
 }
 
 // Get returns a copy of the value of key.
-func (r reader) Get(key []byte) ([]byte, bool, error) {
+func (r reader) Get(key []byte) ([]byte, bool, error) { return r.getInto(nil, key) }
+
+// getInto puts the copy into a buffer, if that has room.
+func (r reader) getInto(buffer, key []byte) ([]byte, bool, error) {
 	if err := r.s.enter(); err != nil {
 		return nil, false, err
 	}
@@ -28,7 +31,7 @@ func (r reader) Get(key []byte) ([]byte, bool, error) {
 	if err != nil {
 		return nil, false, r.s.explainRead(err)
 	}
-	v = bytes.Clone(v)
+	v = append(buffer[:0], v...)
 	if v == nil {
 		v = []byte{}
 	}
