@@ -279,6 +279,7 @@ type redactor struct {
 	dropped bool
 	unread  bool // the answer tells nothing of the state, and so has no index
 	denied  error
+	also    []Topic // as in an Answer
 }
 
 // demand refuses the whole answer, which it returns, without a permission.
@@ -373,7 +374,7 @@ func Redact(rights *Rights, now time.Time, q Query, a Answer) (Answer, error) {
 	if a.Ends = rights.Expires; s.unread {
 		a.Index = 0
 	}
-	a.Filtered = s.filtered()
+	a.Filtered, a.Also = s.filtered(), s.also
 	return a, nil
 }
 

@@ -13,7 +13,7 @@ import (
 func selecting(guess string) []Query {
 	meta, tags := map[string]string{"rack": guess}, []string{guess}
 	return []Query{
-		&NodesQuery{meta}, &ServicesQuery{meta}, &InstancesQuery{meta},
+		&NodesQuery{meta}, &ServicesQuery{meta}, &InstancesQuery{NodeMeta: meta},
 		&ServiceNodesQuery{Service: "web", NodeMeta: meta}, &ServiceNodesQuery{Service: "web", Tags: tags},
 		&ServiceNodesQuery{Service: "web", Tags: tags, Mesh: true},
 		&HealthServiceQuery{Service: "web", NodeMeta: meta}, &HealthServiceQuery{Service: "web", Tags: tags},

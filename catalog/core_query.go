@@ -63,6 +63,8 @@ type Answer struct {
 	Version ListVersion
 	// Copies has encoded copies of the value, if other clients may get the same one; nil: it does not last.
 	Copies Copies
+	// Also are topics that a watcher must add to those of the query, because of its permissions. They are in no message.
+	Also []Topic
 }
 
 // Copies keeps what others make of an answer that many clients get, such as its JSON. A copy lasts as long as the

@@ -26,7 +26,7 @@ const (
 	TopicKV                                 // a key, or a prefix
 	TopicKVTree                             // touched only: a whole prefix was deleted
 	TopicAutopilot                          // the autopilot configuration
-	TopicInstances                          // all instances of all services
+	TopicInstances                          // all instances of all services; with a Name, those in the mesh
 	TopicNodeChecks                         // the checks of one node
 	TopicServiceChecks                      // the checks of a service's instances
 	TopicServiceHealth                      // the checks of the nodes that a service's instances are on

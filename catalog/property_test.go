@@ -258,7 +258,8 @@ func checkEmptied(t *rapid.T, m *machine, index uint64) {
 		got, err := decodeIndex(v)
 		require.NoError(t, err)
 		// The topics of all records of a sort are few, and stay.
-		if of := (Topic{Kind: TopicKind(k[1]), Name: string(k[2:])}); of.Kind != TopicChecks && of.Name != "" && of != anyGateway {
+		if of := (Topic{Kind: TopicKind(k[1]), Name: string(k[2:])}); of.Kind != TopicChecks && of.Name != "" &&
+			!slices.Contains([]Topic{anyGateway, meshMembers, meshPlaces}, of) {
 			require.True(t, got.dead, "outlives what it is about: %q", k)
 		}
 		return true

@@ -395,6 +395,7 @@ func (a *applier) putService(n *Node, s *NodeService) {
 		a.replaceInMesh(part, old, s, name)
 	}
 	a.enterMesh(part, s, name)
+	a.touchMembers(part, old, s)
 	if old == nil || moved {
 		a.touchElement(topicService(s.Service), instanceAt(n.Node, s))
 	}
@@ -432,6 +433,7 @@ func (a *applier) deleteService(n *Node, s *NodeService) {
 	a.delete(key(tableNodeServices, part, fold(s.ID)))
 	a.forgetService(part, s)
 	a.leaveMesh(part, s, instanceName(n, s))
+	a.touchMembers(part, s, nil)
 	a.countTags(nil, s)
 	a.touch(Topic{Kind: TopicInstances})
 	a.touchElement(topicService(s.Service), instanceName(n, s))

@@ -46,15 +46,43 @@ func (q *ServicesQuery) redact(s *redactor, value any) any {
 func (q *ServicesQuery) run(r *reader) Answer { return r.answer(q, r.listServices(q)) }
 
 // InstancesQuery lists the instances of all services, by node: []*ServiceNode.
-type InstancesQuery struct{ NodeMeta map[string]string }
+type InstancesQuery struct {
+	NodeMeta map[string]string
+	// Mesh asks only which services are in the mesh, and ignores NodeMeta. The answer has one instance of each, with
+	// nothing but its kind, name and destination. Servers of earlier releases return all instances.
+	Mesh bool
+	// ByNode repeats these instances for each of their nodes, so that they can be redacted. AsSeenBy sets it.
+	ByNode bool
+}
 
-func (q *InstancesQuery) Fields(c *field.Coder) { c.StringMap(&q.NodeMeta) }
+func (q *InstancesQuery) Fields(c *field.Coder) {
+	c.StringMap(&q.NodeMeta)
+	c.Rare()
+	c.Bool(&q.Mesh)
+	c.Rare()
+	c.Bool(&q.ByNode)
+}
 
-func (*InstancesQuery) topics() []Topic        { return []Topic{{Kind: TopicInstances}, {Kind: TopicNodes}} }
-func (*InstancesQuery) effort() Effort         { return Kept }
-func (q *InstancesQuery) run(r *reader) Answer { return r.answer(q, r.allInstances(q)) }
+func (q *InstancesQuery) topics() []Topic {
+	if q.Mesh {
+		return q.memberTopics()
+	}
+	return []Topic{{Kind: TopicInstances}, {Kind: TopicNodes}}
+}
+
+func (*InstancesQuery) effort() Effort { return Kept }
+
+func (q *InstancesQuery) run(r *reader) Answer {
+	if q.Mesh {
+		return r.members(q)
+	}
+	return r.answer(q, r.allInstances(q))
+}
 
 func (q *InstancesQuery) redact(s *redactor, v any) any {
+	if q.Mesh {
+		return s.members(q, v.([]*ServiceNode))
+	}
 	s.selected(q.NodeMeta, nil, "")
 	return s.instances(v.([]*ServiceNode))
 }

@@ -37,6 +37,7 @@ type group struct {
 	query      catalog.Query
 	copy       *catalog.ListVersion // that its agents have
 	client     *catalog.Client      // who may see the answer
+	also       []catalog.Topic      // that it watches because of the client's permissions
 	waiters    []*waiter
 	evaluating bool
 	dirty      bool            // a topic was touched since the evaluation began
@@ -139,6 +140,10 @@ func (w *watches) evaluated(id uint64, t *ReadTask) {
 	}
 	g.answer, g.applied = t.Response.Answer, t.Response.Applied
 	w.followKeys(g)
+	if also := g.answer.Also; !slices.Equal(also, g.also) { // these topics may have been touched during the evaluation
+		w.index.Add(g.id, also)
+		g.also, g.dirty = also, true
+	}
 	w.settle(g, slices.Clone(g.waiters)...)
 	if g.dirty {
 		g.answer = nil

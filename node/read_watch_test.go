@@ -261,3 +261,24 @@ func TestAChangeDuringAnEvaluationWakes(t *testing.T) {
 	w.evaluate(t, n, 6)
 	require.EqualValues(t, 6, w.lastAnswer().Answer.Index)
 }
+
+// A client's permissions can make its answer depend on further topics, which only the evaluation tells.
+func TestAWatcherAddsTheTopicsOfItsAnswer(t *testing.T) {
+	t.Parallel()
+	n, also := newWatchersOfOneKey(t), []catalog.Topic{{Kind: catalog.TopicNodes}}
+	evaluate := func(index uint64) {
+		require.Len(t, n.w.reads, 1)
+		task := n.w.reads[0]
+		n.w.reads = nil
+		task.Response.Answer = &catalog.Answer{Index: index, Value: (*catalog.DirEntry)(nil), Also: also}
+		n.OnDone(&task)
+	}
+	n.ask(1, 5, time.Hour)
+	evaluate(5)
+	evaluate(5) // it may have missed a change meanwhile
+	require.Empty(t, n.w.reads)
+	require.Empty(t, n.w.answers)
+	n.server.watches.touched(also)
+	evaluate(6)
+	require.EqualValues(t, 6, n.w.lastAnswer().Answer.Index)
+}

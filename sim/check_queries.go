@@ -67,6 +67,7 @@ func meshQueries() []catalog.Query {
 		&catalog.HealthServiceQuery{Service: name, Mesh: true}, &catalog.HealthServiceQuery{Service: name, Ingress: true},
 		&catalog.HealthServiceQuery{Service: catalog.KindProxy, Merged: true},
 		&catalog.NodeServicesQuery{Node: editedNodes[0], Merged: true}, &catalog.MeshGatewaysQuery{},
+		&catalog.InstancesQuery{Mesh: true}, &catalog.InstancesQuery{Mesh: true, ByNode: true},
 		&catalog.GatewayServicesQuery{Gateway: catalog.KindTerminatingGateway}, &catalog.BindingsQuery{},
 		&catalog.ConfigEntriesQuery{Kind: "service-defaults"}, &catalog.ConfigChangesQuery{},
 		&catalog.ConfigEntriesQuery{Kind: "service-resolver", Name: name, One: true}, &catalog.IntentionsQuery{},

@@ -123,7 +123,8 @@ func loginQueries() []catalog.Query {
 func meshQueries() []catalog.Query {
 	all := []catalog.Query{&catalog.ConfigEntriesQuery{}, &catalog.ConfigChangesQuery{Knows: level.Newest},
 		&catalog.BindingsQuery{Now: some.Time}, &catalog.IntentionsQuery{}, &catalog.MeshGatewaysQuery{},
-		&catalog.VirtualRangesQuery{}, &catalog.NodeServicesQuery{Node: "n2", Merged: true}}
+		&catalog.VirtualRangesQuery{}, &catalog.NodeServicesQuery{Node: "n2", Merged: true},
+		&catalog.InstancesQuery{Mesh: true}, &catalog.InstancesQuery{Mesh: true, ByNode: true}}
 	for _, k := range entry.Kinds {
 		all = append(all, &catalog.ConfigEntriesQuery{Kind: k.Name},
 			&catalog.ConfigEntriesQuery{Kind: k.Name, Name: cmp.Or(k.Only, "WEB"), One: true})

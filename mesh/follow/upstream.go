@@ -151,7 +151,7 @@ func (b *builder) gateways(datacenter string) []state.Endpoint {
 
 // inMesh are the names of the services in the mesh of this datacenter.
 func (b *builder) inMesh() []string {
-	return derive(b.read("", &catalog.InstancesQuery{}), "mesh", InMesh)
+	return derive(b.read("", &catalog.InstancesQuery{Mesh: true}), "mesh", InMesh)
 }
 
 // InMesh are the names of the services that instances serve in the mesh.

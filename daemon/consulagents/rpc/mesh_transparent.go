@@ -15,7 +15,7 @@ import (
 func init() {
 	serves(map[string]method{
 		"Internal.IntentionUpstreams": watches("Services", func(c *call, l *lookup) (any, error) {
-			others := []lister{{&catalog.InstancesQuery{}, namesIn(follow.InMesh)}}
+			others := []lister{{&catalog.InstancesQuery{Mesh: true}, namesIn(follow.InMesh)}}
 			for _, kind := range follow.Routing {
 				others = append(others, lister{&catalog.ConfigEntriesQuery{Kind: kind}, namesIn(follow.EntryNames)})
 			}
@@ -72,7 +72,7 @@ func (c *call) callable(source string, listers []lister, choose func([][]string)
 	}
 	var lists [][]string
 	for _, l := range listers {
-		// Each change of an instance wakes all proxies. So those that see the same answer find its names once.
+		// A new service wakes all proxies. So those that see the same answer find its names once.
 		text, err := c.Derived(l.query, "names", func(v any) []byte {
 			return []byte("\x00" + strings.Join(l.names(v), "\x00"))
 		})
