@@ -91,25 +91,26 @@ func (a *Agent) openMesh() error {
 
 // Proxy implements endpoint.Agent. The client needs the permission before the agent begins to follow anything, and after
 // it has waited.
-func (c *authorizedAgent) Proxy(ctx context.Context, id string, unregistered catalog.Proxy, after uint64,
-	wait time.Duration) (*follow.State, error) {
-	one := &catalog.NodeService{Service: id, Mesh: catalog.Mesh{Proxy: unregistered}}
-	if unregistered == "" {
+func (c *authorizedAgent) Proxy(ctx context.Context, k follow.Key, after uint64, wait time.Duration) (*follow.State,
+	error) {
+	one := &catalog.NodeService{Service: k.ID, Mesh: catalog.Mesh{Proxy: k.Proxy}}
+	if k.Proxy == "" {
 		all, err := c.agent.Services(ctx)
 		if err != nil {
 			return nil, err
 		}
-		i := slices.IndexFunc(all, func(s local.Service) bool { return s.Service.ID == id })
+		i := slices.IndexFunc(all, func(s local.Service) bool { return s.Service.ID == k.ID })
 		if i < 0 {
 			_, err := c.rights(ctx)
-			return nil, cmp.Or(err, fmt.Errorf("%w: %s", follow.ErrUnknown, id))
+			return nil, cmp.Or(err, fmt.Errorf("%w: %s", follow.ErrUnknown, k.ID))
 		}
 		one = &all[i].Service
 	}
 	if err := c.standsFor(ctx, one.Service, one.Proxy.Config()); err != nil {
 		return nil, err
 	}
-	view, err := c.agent.mesh.Follow(follow.Key{ID: id, Token: c.token, Proxy: unregistered})
+	k.Token = c.token
+	view, err := c.agent.mesh.Follow(k)
 	if err != nil {
 		return nil, err
 	}

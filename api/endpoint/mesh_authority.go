@@ -26,9 +26,9 @@ type certificates interface {
 		err error)
 	// Certificates tells when those end that the agent depends on.
 	Certificates(ctx context.Context) (expiry.Report, error)
-	// Proxy is what a proxy or gateway that is registered with this agent has to know, in the same way.
-	Proxy(ctx context.Context, id string, unregistered catalog.Proxy, after uint64, wait time.Duration) (*follow.State,
-		error)
+	// Proxy is what a proxy or gateway that is registered with this agent has to know, in the same way. The key needs no
+	// token.
+	Proxy(ctx context.Context, k follow.Key, after uint64, wait time.Duration) (*follow.State, error)
 }
 
 // withConnect makes an endpoint respond only if the configuration has the service mesh.
@@ -147,7 +147,12 @@ func readProxyState(q *request) (any, error) {
 			return nil, BadRequest("the parameter proxy must have a DestinationServiceName")
 		}
 	}
-	s, err := q.agent().Proxy(q.ctx(), q.Arg, unregistered, q.call.MinIndex, q.call.Wait)
+	bare, err := q.flag("registration")
+	if err != nil {
+		return nil, err
+	}
+	k := follow.Key{ID: q.Arg, Proxy: unregistered, Bare: bare}
+	s, err := q.agent().Proxy(q.ctx(), k, q.call.MinIndex, q.call.Wait)
 	switch {
 	case errors.Is(err, follow.ErrUnknown):
 		return nil, notFound("%v", err)

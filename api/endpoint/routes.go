@@ -213,8 +213,8 @@ var table = []row{
 	{"GET /v1/agent/connect/ca/leaf/{service}", withConnect(issueLeaf), writes(acl.Service),
 		is(Blocking, Hashed, ofAgent, newNames),
 		"Returns a leaf certificate for a service", nothing, &authority.Leaf{}},
-	{"GET /v1/agent/connect/state/{id}?proxy", withConnect(readProxyState), writes(acl.Service), is(ofAgent, newNames),
-		"Reads the state from which a proxy is configured", nothing, mesh.Proxy{}},
+	{"GET /v1/agent/connect/state/{id}?proxy&registration", withConnect(readProxyState), writes(acl.Service),
+		is(ofAgent, newNames), "Reads the state from which a proxy is configured", nothing, mesh.Proxy{}},
 	{"PUT /v1/agent/token/{kind}", needACLs(setAgentToken), writes(acl.Agent), changes("agent-token", ofAgent),
 		"Sets one of the tokens that this agent uses", payload{"a token", AgentToken{}}, nil},
 

@@ -99,9 +99,8 @@ func (f *fake) Roots(context.Context, uint64, time.Duration) (authority.RootList
 func (f *fake) Leaf(context.Context, string, uint64, time.Duration) (*authority.Leaf, bool, error) {
 	return &authority.Leaf{}, false, nil
 }
-func (f *fake) Proxy(_ context.Context, id string, _ catalog.Proxy, after uint64, _ time.Duration) (*follow.State,
-	error) {
-	if id != "web-proxy" {
+func (f *fake) Proxy(_ context.Context, k follow.Key, after uint64, _ time.Duration) (*follow.State, error) {
+	if k.ID != "web-proxy" {
 		return nil, follow.ErrUnknown
 	}
 	return &follow.State{Index: after + 1, Proxy: &mesh.Proxy{Datacenter: "dc1"}}, nil

@@ -36,6 +36,7 @@ type Leafs struct {
 	roots  *Roots
 	sign   Servers
 	asking singleflight.Group
+	turns  *turns
 
 	mu    sync.Mutex
 	known map[string]*held
@@ -65,7 +66,7 @@ const (
 
 // NewLeafs returns the certificates of an agent, which has none yet.
 func NewLeafs(servers Servers, roots *Roots) *Leafs {
-	return &Leafs{roots: roots, sign: servers, known: map[string]*held{}}
+	return &Leafs{roots: roots, sign: servers, turns: newTurns(), known: map[string]*held{}}
 }
 
 // Get returns the certificate of a service once its index is greater than after, or after a time. The token is the
@@ -126,24 +127,45 @@ func (l *Leafs) fresh(ctx context.Context, token, service string) (h held, chang
 	if h.leaf != nil && sleep.Left(h.renewAt) > 0 {
 		return h, changed, nil
 	}
-	made := l.asking.DoChan(service, func() (any, error) {
-		next, err := l.renew(ctx, token, service, active)
-		l.count(service, err)
+	h, err = l.replace(ctx, token, service, active, h)
+	return h, changed, err
+}
+
+// replace returns the next certificate of a service. If that fails or takes long, an old certificate that is still valid
+// stands in for it.
+func (l *Leafs) replace(ctx context.Context, token, service string, root *catalog.Root, old held) (held, error) {
+	valid := func() bool { return old.leaf != nil && !time.Now().After(old.leaf.ValidBefore) }
+	ask := func() (any, error) {
+		var next *held
+		err := l.turns.take(ctx, func() (err error) {
+			next, err = l.renew(ctx, token, service, root)
+			l.count(service, err)
+			return err
+		})
 		return next, err
-	})
-	select {
-	case <-ctx.Done():
-		return h, nil, ctx.Err()
-	case res := <-made:
-		if res.Err == nil {
-			return *res.Val.(*held), changed, nil
+	}
+	for made, late := l.asking.DoChan(service, ask), time.After(signTimeout); ; {
+		select {
+		case <-ctx.Done():
+			return old, ctx.Err()
+		case <-late:
+			if valid() {
+				return old, nil
+			}
+		case res := <-made:
+			switch {
+			case res.Err == nil:
+				return *res.Val.(*held), nil
+			case errors.Is(res.Err, errLeft): // that was another caller, or else ctx has ended
+				made = l.asking.DoChan(service, ask)
+			case !valid():
+				return old, res.Err
+			default:
+				old.renewAt = time.Now().Add(min(retryAfter(old.failures), time.Until(old.leaf.ValidBefore)))
+				l.postpone(service, old.renewAt)
+				return old, nil
+			}
 		}
-		if h.leaf == nil || time.Now().After(h.leaf.ValidBefore) {
-			return h, nil, res.Err
-		}
-		h.renewAt = time.Now().Add(min(retryAfter(h.failures), time.Until(h.leaf.ValidBefore)))
-		l.postpone(service, h.renewAt)
-		return h, changed, nil
 	}
 }
 

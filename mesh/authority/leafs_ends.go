@@ -1,12 +1,10 @@
 package authority
 
 import (
-	"errors"
 	"time"
 
 	"concord/ca/expiry"
 	"concord/internal/telemetry"
-	"concord/wire"
 )
 
 var (
@@ -47,7 +45,7 @@ func (l *Leafs) count(service string, err error) {
 		before = *h.end.RenewalFailure
 	}
 	f := &expiry.Failure{Reason: "error", Count: before.Count + 1, LastAttempt: time.Now().UTC()}
-	if refusal := new(Refusal); errors.As(err, &refusal) && refusal.Response.Code == wire.Busy {
+	if IsLimited(err) {
 		limitedRenewals.Add(1)
 		f.Reason, f.RateLimits = "rate_limited", before.RateLimits+1
 	} else if Denies(err) {

@@ -120,7 +120,9 @@ func (b *builder) build() (*state.Proxy, error) {
 	} else { // no agent is there to say it
 		p.Registration.IPv6 = state.IsIPv6(s.Address)
 	}
-	b.resume(p)
+	if b.resume(p); b.p.Bare {
+		return p, nil
+	}
 	b.roots(p)
 	p.Mesh = find[entry.Mesh](b, "mesh", "mesh")
 	switch s.Kind {
@@ -173,8 +175,9 @@ func (b *builder) registration() (s *catalog.NodeService, err error) {
 	} else {
 		from := b.source("services", configuration, b.p.f.services())
 		all := derive(from, "", func(all map[string]*catalog.NodeService) map[string]*catalog.NodeService { return all })
-		if s, err = all[b.p.ID], b.failure(from); s == nil {
-			// It may have been registered a moment ago. The source hears of that, too, and wakes the proxy then.
+		if s, err = all[b.p.ID], b.failure(from); s == nil || b.p.Bare {
+			// It may have been registered a moment ago. The source hears of that, too, and wakes the proxy then. But
+			// nobody waits for a second bare state.
 			if all, _, err := b.p.f.agent.Services(b.p.f.ctx); err == nil {
 				s = all[b.p.ID]
 			}

@@ -53,6 +53,8 @@ type Key struct {
 	// Calls are what a program without a proxy asks for, with blanks between them: services that it calls, and its own
 	// listeners. Then there is no ID. As is the service whose certificate it has; empty: it has none.
 	Calls, As string
+	// Bare asks only for the registration with its defaults, which waits for no certificate and no upstream.
+	Bare bool
 }
 
 // maxProxies bounds the proxies that an agent follows.
@@ -144,17 +146,17 @@ const firstWait = 10 * time.Second
 
 // Next returns the state once its index is greater than after, or the present one after a time.
 func (v *View) Next(ctx context.Context, after uint64, wait time.Duration) (*State, error) {
-	s, changed := v.Now()
+	s, changed := v.present(ctx)
 	if s == nil {
 		wait = max(wait, firstWait)
 	}
 	end := time.NewTimer(wait)
 	defer end.Stop()
-	for ; s == nil || s.Index <= after; s, changed = v.Now() {
+	for ; s == nil || s.Index <= after; s, changed = v.present(ctx) {
 		select {
 		case <-changed:
 		case <-end.C:
-			if s == nil {
+			if s, _ = v.present(ctx); s == nil {
 				return nil, errNothing
 			}
 			return s, nil
@@ -163,6 +165,17 @@ func (v *View) Next(ctx context.Context, after uint64, wait time.Duration) (*Sta
 		}
 	}
 	return s, nil
+}
+
+// present is Now, but without an ErrUnknown that a registration with the agent has outdated.
+func (v *View) present(ctx context.Context) (*State, <-chan struct{}) {
+	s, changed := v.Now()
+	if s != nil && errors.Is(s.Err, ErrUnknown) && v.p.Node == "" {
+		if all, _, err := v.p.f.agent.Services(ctx); err == nil && all[v.p.ID] != nil && all[v.p.ID].Kind != "" {
+			return nil, changed
+		}
+	}
+	return s, changed
 }
 
 var errNothing = errors.New("the proxy's configuration has not arrived from the servers yet: try again")
@@ -180,7 +193,8 @@ func (v *View) Close() {
 		return
 	}
 	wait := linger
-	if !v.p.exists.Load() { // a stranger may name any number of proxies that nobody has
+	// A stranger may name any number of proxies that nobody has. A bare state has only reads that the whole state keeps.
+	if !v.p.exists.Load() || v.p.Bare {
 		wait = 0
 	}
 	v.p.end = time.AfterFunc(wait, func() { f.end(v.p) })

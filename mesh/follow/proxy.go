@@ -125,7 +125,7 @@ func (p *proxy) tell(next *State) {
 	if last != nil && reflect.DeepEqual(last.Proxy, next.Proxy) && reflect.DeepEqual(last.Err, next.Err) {
 		return
 	}
-	if next.shared = new(shared); next.Proxy != nil {
+	if next.shared = new(shared); next.Proxy != nil && !p.Bare {
 		p.f.share(p.Token, next)
 	}
 	next.Index = uint64(time.Now().UnixMicro())

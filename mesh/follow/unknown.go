@@ -58,12 +58,6 @@ func isAnswer(err error) bool {
 	return authority.Denies(err) || errors.As(err, new(refusedQuery))
 }
 
-// isLimited tells whether a server has refused a read only for now, by a rate limit or under overload.
-func isLimited(err error) bool {
-	var refusal *authority.Refusal
-	return errors.As(err, &refusal) && refusal.Response.Code == wire.Busy
-}
-
 // unknowns counts the reads without an answer that a build has used.
 type unknowns struct {
 	configuration, endpoints int
@@ -81,7 +75,7 @@ func (u *unknowns) note(s *source) {
 	case s.subject == configuration:
 		u.configuration++
 		u.cause = cmp.Or(u.cause, err)
-	case s.subject == localEndpoints, isLimited(err), !answered && !s.overdue.Load():
+	case s.subject == localEndpoints, authority.IsLimited(err), !answered && !s.overdue.Load():
 		u.endpoints++
 	}
 }

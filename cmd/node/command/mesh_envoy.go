@@ -250,7 +250,7 @@ func probedHost(r *state.Registration, own []net.Addr) string {
 func (f *envoyFlags) proxy(c *call) (*state.Proxy, error) {
 	if f.nodeName == "" {
 		var p state.Proxy
-		if err := c.api.Get("/v1/agent/connect/state/"+f.id, nil, &p); err != nil {
+		if err := c.api.Get(statePath+f.id, url.Values{"registration": {""}}, &p); err != nil {
 			return nil, fmt.Errorf("failed fetch proxy config from local agent: %w", err)
 		}
 		return &p, nil
