@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/vmihailenco/msgpack/v5"
 )
 
 // consulCallerWithTLS calls a server of dc1 with the certificate of a client agent.
@@ -33,8 +32,6 @@ func consulCallerWithTLS(host, server *Agent) *consulCaller {
 	require.True(w, config.RootCAs.AppendCertsFromPEM(root))
 	return &consulCaller{host: host, servers: []*Agent{server}, tls: config}
 }
-
-type rpcArgs = map[string]any
 
 // asRPC translates a read as Consul's agent does. A method ignores the arguments of the others.
 func (r comparedRead) asRPC() (method, reply string, args rpcArgs) {
@@ -95,7 +92,7 @@ func (f *callerFixture) called(r comparedRead, plain Response) (want, got respon
 	} else if plain.Status != http.StatusNotFound {
 		want["error"] = plain.Body
 	}
-	reply := f.decodeReply(method, raw)
+	reply := decodeReply(f.w, method, raw)
 	if fields, _ := reply.(rpcArgs); fields["KnownLeader"] != nil {
 		compareRPCMeta(plain, fields, want, got)
 		inBody, _ := body.(rpcArgs)
@@ -131,21 +128,6 @@ func compareRPCMeta(plain Response, reply rpcArgs, want, got responseParts) {
 		"ResultsFilteredByACLs": "X-Consul-Results-Filtered-By-Acls"} {
 		want[field], got[field] = cmp.Or(plain.Header.Get(header), "false"), fmt.Sprint(reply[field] == true)
 	}
-}
-
-// decodeReply also unpacks a reply about config entries. That is a string of values, whose last one has the metadata.
-func (f *callerFixture) decodeReply(method string, raw []byte) (reply any) {
-	require.NoError(f.w, msgpack.Unmarshal(raw, &reply), method)
-	if !strings.HasPrefix(method, "ConfigEntry.") {
-		return reply
-	}
-	var entry any
-	for packed := strings.NewReader(reply.(string)); packed.Len() > 0; {
-		entry, reply = reply, nil
-		require.NoError(f.w, msgpack.NewDecoder(packed).Decode(&reply), method)
-	}
-	reply.(rpcArgs)["Entry"] = entry
-	return reply
 }
 
 // addLeaves adds each value in a tree under its path. It leaves out zero values, as either encoding may.

@@ -13,6 +13,7 @@ import (
 // cost is what a request or a command has used. These are counts, so a busy machine does not change them.
 type cost struct {
 	read    int // rows that queries have read
+	fetched int // bytes of these rows
 	applied int // rows that commands have read or written, while all other writes waited
 	stored  int // bytes that commands have written
 	memory  int // bytes that were in use at once, beyond those before
@@ -109,19 +110,33 @@ type counted struct {
 	rows *int
 }
 
+// fetch adds the bytes of a row that a query has read.
+func (c counted) fetch(key, value []byte) {
+	if c.rows == &c.m.sum.read {
+		c.m.mu.Lock()
+		defer c.m.mu.Unlock()
+		c.m.sum.fetched += len(key) + len(value)
+	}
+}
+
 func (c counted) Get(key []byte) ([]byte, bool, error) {
 	c.m.count(c.rows, 1)
-	return c.from.Get(key)
+	value, ok, err := c.from.Get(key)
+	c.fetch(key, value)
+	return value, ok, err
 }
 
 func (c counted) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 	c.m.count(c.rows, 1)
-	return c.from.Last(lo, hi)
+	key, value, ok, err = c.from.Last(lo, hi)
+	c.fetch(key, value)
+	return key, value, ok, err
 }
 
 func (c counted) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return c.from.Scan(lo, hi, func(key, value []byte) bool {
 		c.m.count(c.rows, 1)
+		c.fetch(key, value)
 		return fn(key, value)
 	})
 }

@@ -62,12 +62,19 @@ var manyOfEach = []struct{ name, request string }{
 
 const jwtMethod = `{"Name":"ci","Type":"jwt","Config":` + jwtSettings + `}`
 
-func newLargeState(w *World) *largeState {
+// newMeteredServer starts a server without records, with further configuration.
+func newMeteredServer(w *World, config ...string) *largeState {
 	s := &largeState{meter: newMeter(), values: map[string]string{"padding": strings.Repeat("x", 500)}}
 	s.Agent = w.NewAgent("s1", fmt.Sprintf(`log_level = "warn", encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
 		acl { enabled = true, default_policy = "deny", tokens { initial_management = %q, agent = %[1]q } }`, RootToken))
 	s.Flags, s.State, s.Token = []string{"-dev"}, s.meter, RootToken
+	s.Config = append(s.Config, config...)
 	s.Start().awaitLen("/v1/catalog/nodes", 1)
+	return s
+}
+
+func newLargeState(w *World) *largeState {
+	s := newMeteredServer(w)
 	s.manage(fmt.Sprintf(`PUT /v1/config {"Kind":"history","MaxBytes":%d}`, historyBudget))
 	s.manage("PUT /v1/acl/auth-method " + jwtMethod)
 	s.manage(`PUT /v1/config {"Kind":"service-defaults","Name":"own"}`) // An undo of it scans all later records.
@@ -136,11 +143,15 @@ func cutRequest(request string) (method, path, body string) {
 // parts splits a request, and replaces each $NAME.
 func (s *largeState) parts(request string) (method, path, body string) {
 	method, path, body = cutRequest(request)
-	value := func(name string) string {
-		require.NotEmpty(s.w, s.values[name], "$%s in %s", name, request)
+	return method, s.expand(path), s.expand(body)
+}
+
+// expand replaces each $NAME.
+func (s *largeState) expand(text string) string {
+	return os.Expand(text, func(name string) string {
+		require.NotEmpty(s.w, s.values[name], "$%s in %s", name, text)
 		return s.values[name]
-	}
-	return method, os.Expand(path, value), os.Expand(body, value)
+	})
 }
 
 // manage makes a request with the management token, and keeps $id, $secret and $response.

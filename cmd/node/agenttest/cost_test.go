@@ -85,7 +85,8 @@ func (c *caller) bound(what string) cost {
 	b := c.most
 	for pattern, m := range c.more {
 		if regexp.MustCompile(pattern).MatchString(what) {
-			b = cost{max(b.read, m.read), max(b.applied, m.applied), max(b.stored, m.stored), max(b.memory, m.memory)}
+			b = cost{read: max(b.read, m.read), applied: max(b.applied, m.applied), stored: max(b.stored, m.stored),
+				memory: max(b.memory, m.memory)}
 		}
 	}
 	return b

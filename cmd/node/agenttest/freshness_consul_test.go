@@ -8,12 +8,15 @@ import (
 	"errors"
 	"maps"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"concord/daemon/consulagents/pb"
@@ -101,28 +104,62 @@ func (c *consulCaller) call(ctx context.Context, method string, args any) (reply
 	return reply, err
 }
 
-// subscribe follows the instances of db. An empty message carries the fields, as ones that it does not know.
+type rpcArgs = map[string]any
+
+// decodeReply also unpacks a reply about config entries. That is a string of values, whose last one has the metadata.
+func decodeReply(t require.TestingT, method string, raw []byte) (reply any) {
+	require.NoError(t, msgpack.Unmarshal(raw, &reply), method)
+	if !strings.HasPrefix(method, "ConfigEntry.") {
+		return reply
+	}
+	var entry any
+	for packed := strings.NewReader(reply.(string)); packed.Len() > 0; {
+		entry, reply = reply, nil
+		require.NoError(t, msgpack.NewDecoder(packed).Decode(&reply), method)
+	}
+	reply.(rpcArgs)["Entry"] = entry
+	return reply
+}
+
+const subscribePath = "/subscribe.StateChangeSubscription/Subscribe"
+
+// subscription asks for the events of a topic about a service.
+func subscription(topic uint64, service string) pb.Fields {
+	const topicField, serviceField, tokenField = 1, 2, 3
+	return pb.Fields{}.WithUint(topicField, topic).WithText(serviceField, service).WithText(tokenField, RootToken)
+}
+
+const serviceHealthTopic, meshHealthTopic = 1, 2
+
+// subscribe follows the instances of db.
 func (c *consulCaller) subscribe(ctx context.Context, see func(glimpse)) error {
 	defer c.failures.Add(1)
+	round := 0
+	return c.stream(ctx, subscribePath, subscription(serviceHealthTopic, "db"), func(event string, _ metadata.MD) {
+		round = max(round, markIn(event)) // An event has only what has changed.
+		see(glimpse{round: round})
+	})
+}
+
+// stream makes a call of gRPC, and passes on each message with the header. It ends with an error, which may be io.EOF.
+// An empty message carries the fields, as ones that it does not know.
+func (c *consulCaller) stream(ctx context.Context, path string, fields pb.Fields, see func(string, metadata.MD)) error {
 	conn, err := grpc.NewClient("passthrough:///server", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return c.dial(ctx, consulGRPCByte) }))
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/subscribe.StateChangeSubscription/Subscribe")
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, path)
 	if err != nil {
 		return err
 	}
-	const topicField, serviceField, tokenField, serviceHealth = 1, 2, 3, 1
-	var request, event emptypb.Empty
-	request.ProtoReflect().SetUnknown([]byte(pb.Fields{}.WithUint(topicField, serviceHealth).WithText(serviceField, "db").
-		WithText(tokenField, RootToken)))
-	err = stream.SendMsg(&request)
-	for round := 0; err == nil; {
-		if err = stream.RecvMsg(&event); err == nil {
-			round = max(round, markIn(string(event.ProtoReflect().GetUnknown()))) // An event has only what has changed.
-			see(glimpse{round: round})
+	var request, reply emptypb.Empty
+	request.ProtoReflect().SetUnknown([]byte(fields))
+	for err = stream.SendMsg(&request); err == nil; {
+		if err = stream.RecvMsg(&reply); err == nil {
+			header, _ := stream.Header() // It has come before the message.
+			see(string(reply.ProtoReflect().GetUnknown()), header)
 		}
 	}
 	return err

@@ -6,12 +6,7 @@ import (
 	"time"
 )
 
-// Methods are the names in the table that agents with a certificate may call.
-func Methods() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(name string) bool { return table[name].guest })
-}
-
-// GuestMethods are the others.
+// GuestMethods are the names in the table that Methods leaves out.
 func GuestMethods() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(name string) bool { return !table[name].guest })
 }

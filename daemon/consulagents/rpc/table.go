@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -32,6 +33,11 @@ type row struct {
 
 // table has all methods by name. Each file adds those of its topic.
 var table = map[string]*row{}
+
+// Methods are the names in the table that agents with a certificate may call.
+func Methods() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(name string) bool { return table[name].guest })
+}
 
 // serves adds rows to the table.
 func serves(methods map[string]method) {
