@@ -402,6 +402,8 @@ type ConfigEntriesQuery struct {
 	One        bool
 	// IndexOfData keeps the client's permissions out of the index, for a caller that does not use the filtered list.
 	IndexOfData bool
+	// Destinations asks only for the service-defaults that have a Destination. Servers of earlier releases return all.
+	Destinations bool
 }
 
 func (q *ConfigEntriesQuery) Fields(c *field.Coder) {
@@ -410,6 +412,8 @@ func (q *ConfigEntriesQuery) Fields(c *field.Coder) {
 	c.Bool(&q.One)
 	c.Rare()
 	c.Bool(&q.IndexOfData)
+	c.Rare()
+	c.Bool(&q.Destinations)
 }
 
 func (q *ConfigEntriesQuery) topics() []Topic {
@@ -454,7 +458,14 @@ func (s *redactor) needs(kind string, list ...*ConfigEntry) bool {
 
 func (q *ConfigEntriesQuery) run(r *reader) Answer {
 	if !q.One {
-		return r.answer(q, r.configEntries(q.Kind))
+		list := r.configEntries(q.Kind)
+		if q.Destinations {
+			list = slices.DeleteFunc(list, func(e *ConfigEntry) bool {
+				d, ok := e.Entry().(*entry.ServiceDefaults)
+				return !ok || d.Destination == nil
+			})
+		}
+		return r.answer(q, list)
 	}
 	list := []*ConfigEntry{}
 	if e := r.configEntry(q.Kind, q.Name); e != nil {

@@ -292,6 +292,22 @@ func TestBehindGateway(t *testing.T) {
 	require.Equal(t, []string{"240.0.0.1"}, s.Proxy.Upstreams[0].Chain.AutoVirtualIPs)
 }
 
+// A transparent proxy reaches the addresses of a Destination, and is not sent the other service-defaults.
+func TestDestination(t *testing.T) {
+	t.Parallel()
+	a, f := start(t)
+	outside := &entry.Destination{Addresses: []string{"example.org"}, Port: 443}
+	a.write(&entry.ServiceDefaults{Head: entry.Head{Kind: "service-defaults", Name: "site"}, Destination: outside})
+	a.write(&entry.ServiceDefaults{Head: entry.Head{Kind: "service-defaults", Name: "other"}})
+	a.local("web-1-proxy", catalog.ProxyConfig{DestinationServiceName: "web", Mode: "transparent"})
+	s := await(t, follow(t, f, Key{ID: "web-1-proxy"}), func(s *State) bool { return s.Proxy != nil })
+	require.Len(t, s.Proxy.Upstreams, 1)
+	require.Equal(t, outside, s.Proxy.Upstreams[0].Destination)
+	sent, err := catalog.Run(a.db, &catalog.ConfigEntriesQuery{Kind: "service-defaults", Destinations: true})
+	require.NoError(t, err)
+	require.Len(t, sent.Value, 1)
+}
+
 // A transparent proxy reaches a service that has no instances, but leads to another one.
 func TestRedirectedService(t *testing.T) {
 	t.Parallel()

@@ -232,7 +232,8 @@ func EntryNames(entries []*catalog.ConfigEntry) (names []string) {
 }
 
 func (b *builder) outside() map[string]*entry.Destination {
-	return derive(b.read("", &catalog.ConfigEntriesQuery{Kind: "service-defaults"}), "outside", Outside)
+	from := b.read("", &catalog.ConfigEntriesQuery{Kind: "service-defaults", Destinations: true})
+	return derive(from, "outside", Outside)
 }
 
 // Outside are the services outside the mesh that have addresses in their entries.

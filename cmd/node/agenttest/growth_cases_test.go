@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -23,10 +22,8 @@ func growthCases() (all []growthCase) {
 	for line := range strings.Lines(strings.TrimSpace(growthCalls)) {
 		all = append(all, overRPC(strings.TrimSpace(line)))
 	}
-	proxy := overHTTP("GET /v1/agent/connect/state/own-sidecar-proxy")
-	proxy.lingers = 5*time.Minute + time.Second
 	named := func(name string) pb.Fields { return pb.Fields{}.WithText(1, name) }
-	return append(all, proxy,
+	return append(append(all, proxyCases()...),
 		overGRPC("Subscribe", subscription(serviceHealthTopic, "web")),
 		overGRPC("Subscribe to the mesh", subscription(meshHealthTopic, "web")),
 		overGRPC("TrustBundleListByService", named("web")),

@@ -47,9 +47,16 @@ var growthExceptions = []growthException{
 	{`/v1/query/|^PreparedQuery.Get`, "query", "As in Consul, all prepared queries share one index."},
 	{`/v1/acl/token|^ACL.(TokenRead|PolicyResolve|RoleResolve)`, "token", "As in Consul, all tokens share one index."},
 
-	{`^Internal.IntentionUpstreams `, "node instance sidecar", "Not fixed yet: it reads all instances."},
 	{`federation-state|^FederationState|"mesh-gateway"|gateway-intentions|GatewayIntentions`, "grows", "Not fixed yet."},
 	{`service-topology|gateway-services-nodes|ServiceTopology|GatewayServiceDump`,
 		"grows node instance sidecar check defaults", "Not fixed yet."},
 	{`service-topology|ServiceTopology`, "intention", "Not fixed yet."},
+
+	{`/proxy-`, "defaults", "Chains and the lists of the mesh depend on defaults. The cache shares each among all proxies."},
+	{`/proxy-.*(sidecar|terminating)`, "intention", "All intentions share one topic, and so one index."},
+	{`/proxy-transparent`, "grows", "It may call any service, so it reads their names, and the intentions of its source."},
+	{`/proxy-sidecar-that-calls-a-peer`, "grows", "It follows the mesh gateways, and no index has the kinds of instances."},
+	{`/proxy-.*some-nodes`, "node sidecar", "Its token sees a service only while that has an instance on one of its nodes."},
+	{`/proxy-(ingress|terminating|mesh)-gateway`, "node instance sidecar",
+		"A wildcard in a gateway's entry, or in the exports, stands for the services in the catalog."},
 }

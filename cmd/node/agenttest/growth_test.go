@@ -23,6 +23,11 @@ type growthCase struct {
 	follow func(ctx context.Context, e *estate, see func(response string)) error
 	// lingers is how long the agent goes on reading after the reader has left.
 	lingers time.Duration
+	// rests is how long the agent pauses between two of the reader's queries. It would not notice a write meanwhile.
+	rests time.Duration
+	// setUp adds what only this reader needs, and tearDown removes it. Neither is measured.
+	setUp    []namedRequest
+	tearDown []string
 }
 
 // The estate has so many units at first, and then estateGrowth times as many.
@@ -164,9 +169,8 @@ func settle() {
 
 // follower is a case that runs.
 type follower struct {
-	cancel  func()
-	ended   chan struct{}
-	lingers time.Duration
+	cancel func()
+	ended  chan struct{}
 
 	mu      sync.Mutex
 	last    string
@@ -176,7 +180,7 @@ type follower struct {
 // begin starts a case, and returns when it has ended or waits.
 func (e *estate) begin(c growthCase) *follower {
 	ctx, cancel := context.WithCancel(e.w.Context())
-	f := &follower{cancel: cancel, ended: make(chan struct{}), lingers: c.lingers}
+	f := &follower{cancel: cancel, ended: make(chan struct{})}
 	go func() {
 		defer close(f.ended)
 		if err := c.follow(ctx, e, f.see); ctx.Err() == nil {
@@ -213,12 +217,24 @@ func (f *follower) waits() bool {
 func (f *follower) stop() {
 	f.cancel()
 	<-f.ended
-	time.Sleep(f.lingers)
 	settle()
+}
+
+// prepare sets a case up, and returns what tears it down.
+func (e *estate) prepare(c growthCase) func() {
+	if e.add(c.setUp, 0); len(c.setUp) > 0 {
+		time.Sleep(2 * time.Second) // The agent syncs, and the leader binds the gateways.
+	}
+	return func() {
+		e.write(c.tearDown...)
+		time.Sleep(c.lingers)
+		settle()
+	}
 }
 
 // measure returns the cost of the first response.
 func (e *estate) measure(c growthCase) readCost {
+	defer e.prepare(c)()
 	e.write(outdatingWrites...)
 	var f *follower
 	used := e.meter.countRows(func() { f = e.begin(c) })
@@ -241,6 +257,7 @@ func (e *estate) idleCosts() []int {
 
 // needlessWakes names the unrelatedWrites that cause work for a waiting reader, and do not change its response.
 func (e *estate) needlessWakes(c growthCase, idle []int) (names []string) {
+	defer e.prepare(c)()
 	f := e.begin(c)
 	defer f.stop()
 	if !f.waits() {
@@ -249,6 +266,7 @@ func (e *estate) needlessWakes(c growthCase, idle []int) (names []string) {
 	for i, u := range unrelatedWrites {
 		needless := true
 		for round := 0; needless && round < growthRounds; round++ {
+			time.Sleep(c.rests)
 			_, before := f.seen()
 			used := e.meter.countRows(func() { e.write(u.requests...) })
 			_, after := f.seen()

@@ -45,7 +45,7 @@ type lister struct {
 var (
 	terminated = lister{&catalog.ConfigEntriesQuery{Kind: catalog.KindTerminatingGateway},
 		namesIn(follow.BehindGateways)}
-	destinations = lister{&catalog.ConfigEntriesQuery{Kind: "service-defaults"},
+	destinations = lister{&catalog.ConfigEntriesQuery{Kind: "service-defaults", Destinations: true},
 		namesIn(func(all []*catalog.ConfigEntry) []string { return slices.Collect(maps.Keys(follow.Outside(all))) })}
 )
 
