@@ -369,8 +369,10 @@ const Hidden = "<hidden>"
 
 func (q *TokensQuery) run(r *reader) Answer {
 	list, used := []*Token{}, q.Used && r.recordsUses()
+	policyName, roleName := remembered(r.policyName), remembered(r.roleName)
 	take := func(t *Token) {
-		if t == nil || !q.wants(t) || !q.wants(r.shownToken(t)) { // names cost more than the token, and may be gone
+		// Names cost more than the token, and may be gone.
+		if t == nil || !q.wants(t) || !q.wants(t.shown(policyName, roleName)) {
 			return
 		}
 		if list = append(list, t); q.Expanded {
@@ -412,11 +414,29 @@ func (q *TokensQuery) wants(t *Token) bool {
 }
 
 // shownToken completes a token for the API.
-func (r *reader) shownToken(t *Token) *Token {
+func (r *reader) shownToken(t *Token) *Token { return t.shown(r.policyName, r.roleName) }
+
+// nameFinder returns the name of the policy or role with an ID, and whether that exists.
+type nameFinder = func(id string) (string, bool)
+
+// remembered reads each record once, because many tokens link to the same ones.
+func remembered(find nameFinder) nameFinder {
+	names := map[string]string{}
+	return func(id string) (name string, exists bool) {
+		if name, exists = names[id]; !exists {
+			if name, exists = find(id); exists {
+				names[id] = name
+			}
+		}
+		return name, exists
+	}
+}
+
+func (t *Token) shown(policyName, roleName nameFinder) *Token {
 	public := *t
 	public.SecretID = "" // clients that may not see it could guess at a short one by the hash
 	t.Hash = hash(&public)
-	t.Policies, t.Roles = named(t.Policies, r.policyName), named(t.Roles, r.roleName)
+	t.Policies, t.Roles = named(t.Policies, policyName), named(t.Roles, roleName)
 	return t
 }
 

@@ -264,7 +264,7 @@ var answers = numbered("answer", []answerKind{
 	15: listOf[LockDelay](1),
 	16: listOf[PreparedQuery](1),
 	17: listOf[KeyTTL](1),
-	20: listOf[NodeOverview](4),
+	20: valueOf(func(c *field.Coder, list *[]*NodeOverview) { field.List(c, list, field.Ref) }, overviewWeight),
 	21: valueOf(field.Ref, alone[*Usage]),
 	22: valueOf(field.Optional, alone[*Rights]),
 	23: listOf[Token](1),

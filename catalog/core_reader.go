@@ -177,19 +177,3 @@ func allRecords[T any, P recordOf[T]](r *reader, prefix []byte) []*T {
 	eachRecord[T, P](r, prefix, func(v *T) { list = append(list, v) })
 	return list
 }
-
-// byIndex calls fn for each entry of an index, in its order, with the record that it points to. That takes less time
-// than to search for each record.
-func byIndex[T any, P recordOf[T]](r *reader, index, table byte, fn func(entry []byte, record *T)) {
-	all := map[string]*T{}
-	r.scan(key(table), func(k, record []byte) bool {
-		all[string(k)] = read[T, P](r, record)
-		return true
-	})
-	r.scan(key(index), func(entry, primary []byte) bool {
-		if v := all[string(primary)]; v != nil {
-			fn(entry, v)
-		}
-		return true
-	})
-}

@@ -34,10 +34,12 @@ func (q *MeshGatewaysQuery) redact(s *redactor, v any) any {
 
 func (q *MeshGatewaysQuery) run(r *reader) Answer {
 	var names []string
-	eachRecord(r, key(tableServices), func(s *NodeService) {
-		if s.Kind == KindMeshGateway {
-			names = append(names, fold(s.Service))
+	r.scan(key(tableServices), func(k, record []byte) bool {
+		if string(r.kindOf(record)) == KindMeshGateway {
+			name, _, _ := cut(string(k[1:]))
+			names = append(names, name)
 		}
+		return true
 	})
 	list := []*CheckServiceNode{}
 	for _, name := range slices.Compact(names) { // the scan is in the order of the names

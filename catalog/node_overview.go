@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"bytes"
-	"strings"
 
 	"concord/acl"
 	"concord/internal/field"
@@ -24,28 +23,50 @@ func (o *NodeOverview) Fields(c *field.Coder) {
 // OverviewQuery lists all nodes, or the one with a name: []*NodeOverview.
 type OverviewQuery struct {
 	Node string
-	// Bare asks for what is needed to count things, without names of nodes. That needs another permission.
+	// Bare asks for what is needed to count things, without names of nodes, and ignores the other fields. That needs
+	// another permission.
 	Bare bool
+
+	// The other fields ask for some instances, with their nodes. Servers of earlier releases return everything.
+
+	// Services asks for the instances of these services and for their proxies, with the checks that concern them.
+	Services []string
+	// Around asks for what can make other services the neighbours of this one, without checks: its proxies, those that have
+	// it as an upstream, and all ingress and API gateways. Transparent adds all transparent proxies.
+	Around      string
+	Transparent bool
 }
 
 func (q *OverviewQuery) Fields(c *field.Coder) {
 	c.String(&q.Node)
 	c.Rare()
 	c.Bool(&q.Bare)
+	c.Rare()
+	c.Strings(&q.Services)
+	c.String(&q.Around)
+	c.Bool(&q.Transparent)
 }
 
 func (q *OverviewQuery) topics() []Topic {
-	if q.Node != "" {
+	if q.Node != "" && !q.Bare {
 		return []Topic{topicNode(q.Node), topicNodeChecks(q.Node)}
+	}
+	if q.isNarrow() {
+		return q.narrowTopics()
 	}
 	return []Topic{{Kind: TopicNodes}, {Kind: TopicInstances}, {Kind: TopicChecks}}
 }
 
-func (*OverviewQuery) effort() Effort { return Heavy }
+func (q *OverviewQuery) effort() Effort {
+	if q.isNarrow() {
+		return Kept
+	}
+	return Heavy
+}
 
 func (q *OverviewQuery) redact(s *redactor, value any) any {
 	if q.Bare {
-		return s.demand(onlyNames(value.([]*NodeOverview)), acl.Operator, acl.Read, "")
+		return s.demand(value, acl.Operator, acl.Read, "")
 	}
 	list := visible(value.([]*NodeOverview), func(o *NodeOverview) bool { return s.read(acl.Node, o.Node.Node) })
 	seen := make([]*NodeOverview, len(list))
@@ -53,81 +74,41 @@ func (q *OverviewQuery) redact(s *redactor, value any) any {
 		services := visible(o.Services, func(i *NodeService) bool { return s.read(acl.Service, i.Service) })
 		seen[i] = &NodeOverview{o.Node, services, s.checks(o.Checks)}
 	}
+	if q.isNarrow() {
+		return q.redactNarrow(s, seen)
+	}
 	return seen
 }
 
-func onlyNames(list []*NodeOverview) []*NodeOverview {
-	out := make([]*NodeOverview, len(list))
-	for i, o := range list {
-		out[i] = &NodeOverview{Node: &Node{}}
-		for _, s := range o.Services {
-			out[i].Services = append(out[i].Services, &NodeService{ID: s.ID, Service: s.Service})
-		}
-		for _, c := range o.Checks {
-			out[i].Checks = append(out[i].Checks, &HealthCheck{Name: c.Name, Status: c.Status, ServiceID: c.ServiceID})
-		}
-	}
-	return out
-}
-
 func (q *OverviewQuery) run(r *reader) Answer {
-	list := []*NodeOverview{}
-	prefix := key(tableNodes)
-	if q.Node != "" {
-		prefix = key(tableNodes, fold(q.Node))
+	switch {
+	case q.Bare:
+		return r.answer(q, r.bareOverview())
+	case q.isNarrow():
+		return r.answer(q, q.runNarrow(r))
 	}
-	eachRecord(r, prefix, func(n *Node) {
-		list = append(list, &NodeOverview{Node: n, Services: []*NodeService{}, Checks: []*HealthCheck{}})
-	})
-	if q.Node == "" {
-		r.fillAll(list)
+	list := []*NodeOverview{}
+	if q.Node != "" {
+		if n, part := r.node(fold(q.Node)), fold(q.Node); n != nil {
+			list = append(list, &NodeOverview{n, r.nodeServices(part), r.nodeChecks(part)})
+		}
 		return r.answer(q, list)
 	}
-	for _, o := range list {
-		part := fold(o.Node.Node)
-		for _, primary := range r.values(key(tableNodeServices, part)) {
-			if s := find[NodeService](r, primary); s != nil {
-				o.Services = append(o.Services, s)
-			}
-		}
-		o.Checks = r.checksBy(key(tableNodeChecks, part))
+	nodes := r.listNodes(&NodesQuery{})
+	services, checks := byNode[NodeService](r, tableServices, nodes), byNode[HealthCheck](r, tableChecks, nodes)
+	for _, n := range nodes {
+		part := fold(n.Node)
+		list = append(list, &NodeOverview{n, services[part], checks[part]})
 	}
 	return r.answer(q, list)
 }
 
-// fillAll adds what is registered to all nodes, which are in the order of their names.
-func (r *reader) fillAll(list []*NodeOverview) {
-	nodeOf := inOrder(list, tableNodeServices)
-	byIndex(r, tableNodeServices, tableServices, func(entry []byte, s *NodeService) {
-		if o := nodeOf(entry); o != nil {
-			o.Services = append(o.Services, s)
-		}
-	})
-	nodeOf = inOrder(list, tableNodeChecks)
-	byIndex(r, tableNodeChecks, tableChecks, func(entry []byte, c *HealthCheck) {
-		if o := nodeOf(entry); o != nil {
-			o.Checks = append(o.Checks, c)
-		}
-	})
-}
-
-// inOrder returns a function that finds the node of an entry in an index by node. The entries have to come in order.
-func inOrder(list []*NodeOverview, index byte) func(entry []byte) *NodeOverview {
-	var prefix []byte // of the entries of the first node in the list
-	return func(entry []byte) *NodeOverview {
-		for ; len(list) > 0; list, prefix = list[1:], nil {
-			if prefix == nil {
-				prefix = key(index, fold(list[0].Node.Node))
-			}
-			if bytes.HasPrefix(entry, prefix) {
-				return list[0]
-			}
-			if bytes.Compare(entry, prefix) < 0 {
-				return nil
-			}
-		}
-		return nil
+// overviewWeight is about how many records a list has. One node may have thousands.
+func overviewWeight(list []*NodeOverview) (records int) {
+	for _, o := range list {
+		records += 1 + len(o.Services) + len(o.Checks)
 	}
+	return records
 }
 
 // Usage counts what a datacenter has.
@@ -197,26 +178,40 @@ func (q *UsageQuery) run(r *reader) Answer {
 		return answer
 	}
 	count(tableNodes, &u.Nodes)
-	last := ""
-	r.scan(key(tableServices), func(_, record []byte) bool {
-		s := read[NodeService](r, record)
-		if s == nil {
-			return false
-		}
+	r.countInstances(u)
+	return answer
+}
+
+// countInstances decodes only the records that may be native.
+func (r *reader) countInstances(u *Usage) {
+	var last, kind, id, name []byte
+	kinds := map[string]*uint64{}
+	r.scan(key(tableServices), func(k, record []byte) bool {
 		u.Instances++
-		if name := strings.ToLower(s.Service); u.Instances == 1 || name != last {
-			u.Services, last = u.Services+1, name
+		if service, _ := splitParts(k); u.Instances == 1 || !bytes.Equal(service, last) {
+			u.Services, last = u.Services+1, append(last[:0], service...)
 		}
-		if s.Connect.Native {
-			u.Native++
+		if mayBeNative(record) {
+			if s := read[NodeService](r, record); s != nil && s.Connect.Native {
+				u.Native++
+			}
 		}
-		switch {
-		case s.Kind != "":
-			u.Kinds[s.Kind]++
-		case s.Service != ConsulServiceName:
+		switch r.leadingTexts(record, &kind, &id, &name); {
+		case len(kind) > 0 && kinds[string(kind)] == nil:
+			kinds[string(kind)] = new(uint64(1))
+		case len(kind) > 0:
+			*kinds[string(kind)]++
+		case string(name) != ConsulServiceName:
 			u.Billable++
 		}
 		return true
 	})
-	return answer
+	for kind, n := range kinds {
+		u.Kinds[kind] = *n
+	}
+}
+
+// mayBeNative looks at the end of the record of an instance. Connect.Native is the last of its fields without a number.
+func mayBeNative(record []byte) bool {
+	return len(record) == 0 || record[0] != codecVersion || record[len(record)-1] != 0
 }

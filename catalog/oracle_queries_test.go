@@ -262,7 +262,60 @@ func (q *AddressQuery) expected(o *oracle) any {
 	return (*NodeServices)(nil)
 }
 
-func (q *OverviewQuery) expected(o *oracle) any { return o.overview(q.Node) }
+func (q *OverviewQuery) expected(o *oracle) any {
+	list := o.overview(q.Node)
+	if q.Bare {
+		return bare(list)
+	}
+	if q.Around == "" && len(q.Services) == 0 {
+		return list
+	}
+	for _, n := range list {
+		n.Services = slices.DeleteFunc(n.Services, func(s *NodeService) bool { return !q.expects(s) })
+		n.Checks = slices.DeleteFunc(n.Checks, func(c *HealthCheck) bool {
+			own := func(s *NodeService) bool { return lower(s.ID) == lower(c.ServiceID) }
+			return q.Around != "" || c.ServiceID != "" && !slices.ContainsFunc(n.Services, own)
+		})
+	}
+	return slices.DeleteFunc(list, func(n *NodeOverview) bool { return len(n.Services) == 0 })
+}
+
+func (q *OverviewQuery) expects(s *NodeService) bool {
+	proxy := s.Proxy.Config()
+	if q.Around == "" {
+		return slices.ContainsFunc(q.Services, func(name string) bool {
+			return lower(s.Service) == lower(name) || s.Kind == KindProxy && lower(proxy.DestinationServiceName) == lower(name)
+		})
+	}
+	named := []string{lower(proxy.DestinationServiceName)}
+	for _, u := range proxy.Upstreams {
+		named = append(named, lower(u.DestinationName))
+	}
+	return s.Kind == KindIngressGateway || s.Kind == KindAPIGateway ||
+		s.Kind == KindProxy && (slices.Contains(named, lower(q.Around)) || q.Transparent && proxy.Mode == "transparent")
+}
+
+// bare keeps what is needed to count things, in the order of the services.
+func bare(list []*NodeOverview) []*NodeOverview {
+	out := make([]*NodeOverview, len(list))
+	for i, o := range list {
+		out[i] = &NodeOverview{Node: &Node{}}
+		slices.SortStableFunc(o.Services, func(a, b *NodeService) int {
+			return strings.Compare(lower(a.Service), lower(b.Service))
+		})
+		slices.SortStableFunc(o.Checks, func(a, b *HealthCheck) int {
+			return comparePairs([2]string{lower(a.ServiceName), lower(a.ServiceID)},
+				[2]string{lower(b.ServiceName), lower(b.ServiceID)})
+		})
+		for _, s := range o.Services {
+			out[i].Services = append(out[i].Services, &NodeService{ID: s.ID, Service: s.Service})
+		}
+		for _, c := range o.Checks {
+			out[i].Checks = append(out[i].Checks, &HealthCheck{Name: c.Name, Status: c.Status, ServiceID: c.ServiceID})
+		}
+	}
+	return out
+}
 
 func (o *oracle) overview(node string) []*NodeOverview {
 	list := []*NodeOverview{}

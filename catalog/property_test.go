@@ -398,7 +398,7 @@ func show(v any) string {
 func showService(s *NodeService) string {
 	c := *s
 	c.Weights = nil
-	return fmt.Sprintf("%#v %v\n", c, *s.Weights)
+	return fmt.Sprintf("%#v %v\n", c, s.Weights)
 }
 
 func TestCatalogAgreesWithOracle(t *testing.T) {

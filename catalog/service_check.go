@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -107,7 +109,7 @@ func (*NodeChecksQuery) effort() Effort                { return Kept }
 func (*NodeChecksQuery) redact(s *redactor, v any) any { return s.checks(v.([]*HealthCheck)) }
 
 func (q *NodeChecksQuery) run(r *reader) Answer {
-	return r.answer(q, r.checksBy(key(tableNodeChecks, fold(q.Node))))
+	return r.answer(q, r.nodeChecks(fold(q.Node)))
 }
 
 // ServiceChecksQuery lists the checks of all instances of a service: []*HealthCheck.
@@ -175,7 +177,7 @@ func (q *StateChecksQuery) redact(s *redactor, v any) any {
 
 func (q *StateChecksQuery) run(r *reader) Answer {
 	if !q.OfNodes {
-		return r.answer(q, r.onNodes(q.NodeMeta, r.stateChecks(q.State)))
+		return r.answer(q, r.stateChecks(q.State, q.NodeMeta))
 	}
 	list := []*HealthCheck{}
 	for _, c := range r.checks(key(tableChecks, noService)) {
@@ -186,14 +188,25 @@ func (q *StateChecksQuery) run(r *reader) Answer {
 	return r.answer(q, r.onNodes(q.NodeMeta, list))
 }
 
-func (r *reader) stateChecks(state string) []*HealthCheck {
-	if strings.EqualFold(state, HealthAny) {
-		// In the order of the other states: by node and check.
-		list := []*HealthCheck{}
-		byIndex(r, tableNodeChecks, tableChecks, func(_ []byte, c *HealthCheck) { list = append(list, c) })
+// stateChecks are in the order of their nodes and IDs.
+func (r *reader) stateChecks(state string, meta map[string]string) []*HealthCheck {
+	if !strings.EqualFold(state, HealthAny) {
+		return r.onNodes(meta, r.checksBy(key(tableStateChecks, fold(state))))
+	}
+	list := []*HealthCheck{}
+	if len(meta) > 0 {
+		eachOnNodes(r, tableChecks, meta, r.nodeChecks, func(_ *Node, c *HealthCheck) { list = append(list, c) })
 		return list
 	}
-	return r.checksBy(key(tableStateChecks, fold(state)))
+	all := byNode[HealthCheck](r, tableChecks, nil)
+	for _, node := range slices.Sorted(maps.Keys(all)) {
+		list = append(list, all[node]...)
+	}
+	return list
+}
+
+func (r *reader) nodeChecks(node string) []*HealthCheck {
+	return r.checksBy(key(tableNodeChecks, node))
 }
 
 // onNodes returns the checks on nodes with that metadata.
@@ -202,8 +215,12 @@ func (r *reader) onNodes(meta map[string]string, checks []*HealthCheck) []*Healt
 		return checks
 	}
 	list := []*HealthCheck{}
+	var n *Node // The checks of a node follow each other.
 	for _, c := range checks {
-		if n := r.node(fold(c.Node)); n != nil && HasMeta(n.Meta, meta) {
+		if n == nil || n.Node != c.Node {
+			n = r.node(fold(c.Node))
+		}
+		if n != nil && HasMeta(n.Meta, meta) {
 			list = append(list, c)
 		}
 	}

@@ -89,11 +89,9 @@ func (q *InstancesQuery) redact(s *redactor, v any) any {
 
 func (r *reader) allInstances(q *InstancesQuery) []*ServiceNode {
 	list := []*ServiceNode{}
-	for _, n := range r.listNodes(&NodesQuery{NodeMeta: q.NodeMeta}) {
-		for _, s := range r.nodeServices(fold(n.Node)) {
-			list = append(list, newServiceNode(n, s))
-		}
-	}
+	eachOnNodes(r, tableServices, q.NodeMeta, r.nodeServices, func(n *Node, s *NodeService) {
+		list = append(list, newServiceNode(n, s))
+	})
 	return list
 }
 
@@ -125,11 +123,9 @@ func (r *reader) listServices(q *ServicesQuery) map[string][]string {
 // listServicesOn does the same for the instances on nodes with that metadata.
 func (r *reader) listServicesOn(meta map[string]string) map[string][]string {
 	services := make(map[string][]string)
-	for _, n := range r.listNodes(&NodesQuery{NodeMeta: meta}) {
-		for _, s := range r.nodeServices(fold(n.Node)) {
-			services[s.Service] = append(services[s.Service], s.Tags...)
-		}
-	}
+	eachOnNodes(r, tableServices, meta, r.nodeServices, func(_ *Node, s *NodeService) {
+		services[s.Service] = append(services[s.Service], s.Tags...)
+	})
 	for name, tags := range services {
 		slices.Sort(tags)
 		if tags = slices.Compact(tags); tags == nil {

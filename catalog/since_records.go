@@ -113,7 +113,7 @@ func (f *changeFinder) changedChecks(touched []elementName, meta map[string]stri
 	}
 	if len(meta) > 0 {
 		for _, n := range f.changedNodes(&NodesQuery{}).Changed.([]*Node) {
-			for _, c := range visible(f.checksBy(key(tableNodeChecks, fold(n.Node))), wanted) {
+			for _, c := range visible(f.nodeChecks(fold(n.Node)), wanted) {
 				add(nameOf(c))
 			}
 		}

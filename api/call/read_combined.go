@@ -38,10 +38,15 @@ func (c *Call) Combine(all ...catalog.Query) error {
 	return ErrorOf(resp)
 }
 
+// Peek reads at once and leaves Meta alone. It is for finding out what to Combine.
+func (c *Call) Peek(what catalog.Query) *wire.Response {
+	return c.agent().Do(c.ctx, &wire.Request{Datacenter: c.RemoteDC,
+		Read: &wire.Read{Query: what, Consistency: c.Consistency}})
+}
+
 // Peers are the names of the clusters that show services here; none, if the client may not know them.
 func (c *Call) Peers() (names []string, _ error) {
-	resp := c.agent().Do(c.ctx, &wire.Request{Datacenter: c.RemoteDC,
-		Read: &wire.Read{Query: &catalog.PeeringsQuery{}, Consistency: c.Consistency}})
+	resp := c.Peek(&catalog.PeeringsQuery{})
 	if resp.Code == wire.Denied || resp.Code == wire.Refused {
 		return nil, nil
 	}

@@ -85,31 +85,46 @@ func (q *request) entrances(service string, ways []*catalog.GatewayService) (add
 	return addresses
 }
 
+// combineGateway is Combine for a response about a gateway and the instances that it leads to.
+func (q *request) combineGateway(name string) error {
+	return q.combinePlanned(func(read readFunc) ([]catalog.Query, error) {
+		names, err := servicesBehind(read, name, catalog.KindIngressGateway) // The query is the same for both kinds.
+		if len(names) == 0 {
+			return nil, err
+		}
+		return []catalog.Query{overviewOfServices(names)}, nil
+	})
+}
+
 // uiGatewayServices sums up the services that a gateway leads to.
 func uiGatewayServices(q *request) (any, error) {
-	if err := q.call.Combine(&catalog.GatewayServicesQuery{Gateway: q.Arg}, &catalog.OverviewQuery{}); err != nil {
+	if err := q.combineGateway(q.Arg); err != nil {
 		return nil, err
 	}
 	names, ways, err := q.behindGateway()
 	if err != nil {
 		return nil, err
 	}
-	v, err := q.call.Read(&catalog.OverviewQuery{})
+	nodes, err := q.readServices(names)
+	if err == nil {
+		err = q.noteHidden()
+	}
 	if err != nil {
 		return nil, err
 	}
-	all, out := instances(v.([]*catalog.NodeOverview)), []*uiService{}
+	byName, out := map[string][]*catalog.CheckServiceNode{}, []*uiService{}
+	for _, i := range instances(nodes) {
+		byName[i.Service.Service] = append(byName[i.Service.Service], i)
+	}
 	for _, name := range names {
 		s := &uiService{Name: name, GatewayConfig: gatewayLinks{Addresses: q.entrances(name, ways)}}
-		for _, i := range all {
-			if i.Service.Service == name {
-				s.Datacenter = q.call.Datacenter()
-				s.add(i)
-			}
+		for _, i := range byName[name] {
+			s.Datacenter = q.call.Datacenter()
+			s.add(i)
 		}
 		out = append(out, s)
 	}
-	q.judgeServices(v.([]*catalog.NodeOverview), slices.Values(out))
+	q.judgeServices(nodes, slices.Values(out))
 	body := make([]relatedService, len(out))
 	for i, s := range out {
 		body[i] = related(s)
@@ -126,11 +141,15 @@ func uiGatewayIntentions(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := q.intentions(&catalog.IntentionsQuery{})
+	v, err := q.call.Read(&catalog.IntentionsQuery{})
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(i *intention) bool {
-		return len(names) == 0 || i.DestinationName != "*" && !slices.Contains(names, i.DestinationName)
-	}), nil
+	list := []*intention{}
+	for _, i := range v.([]*catalog.Intention) {
+		if len(names) > 0 && i.Destination == "*" || slices.Contains(names, i.Destination) {
+			list = append(list, shownIntention(i))
+		}
+	}
+	return list, nil
 }

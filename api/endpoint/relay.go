@@ -162,6 +162,19 @@ func (c *Relayed) Instances(peer string) ([]*catalog.CheckServiceNode, error) {
 	return instances(v.([]*catalog.NodeOverview)), nil
 }
 
+// InstancesOf reads at least the instances of some services and their proxies, with their checks.
+func (c *Relayed) InstancesOf(services []string) ([]*catalog.CheckServiceNode, error) {
+	q := c.request(nil)
+	nodes, err := q.readServices(services)
+	if err == nil {
+		err = q.noteHidden()
+	}
+	return instances(nodes), err
+}
+
+// CombineGateway is Combine for a response about a gateway and the instances that it leads to.
+func (c *Relayed) CombineGateway(name string) error { return c.request(nil).combineGateway(name) }
+
 // Peers are the names of the clusters that show services here; none, if the caller may not know them.
 func (c *Relayed) Peers() ([]string, error) { return c.call.Peers() }
 

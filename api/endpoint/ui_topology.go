@@ -66,28 +66,33 @@ func uiTopology(q *request) (any, error) {
 		return nil, BadRequest("Unsupported service kind %q", kind)
 	}
 	chain := &catalog.ChainQuery{Service: q.Arg, Datacenter: q.call.Datacenter()}
-	parts := []catalog.Query{&catalog.OverviewQuery{}, chain, &catalog.IntentionsQuery{}}
-	err := q.call.Combine(append(parts, gatewayEntries...)...)
+	s := neighbourFinder{q: q, of: q.Arg, absent: map[string]bool{},
+		out: &topology{Upstreams: []*neighbour{}, Downstreams: []*neighbour{}}}
+	err := q.combinePlanned(func(read readFunc) ([]catalog.Query, error) {
+		overview, err := s.plan(read)
+		return []catalog.Query{overview, chain}, err
+	})
+	if err == nil {
+		err = q.noteHidden()
+	}
 	if err != nil {
 		return nil, err
 	}
-	v, err := q.call.Read(&catalog.OverviewQuery{})
-	if err != nil {
-		return nil, err
-	}
-	hidden := q.call.Meta.Filtered
+	s.hidden = q.call.Meta.Filtered
 	compiled, err := q.call.Read(chain)
 	if err != nil {
 		return nil, err
 	}
-	intentions, err := q.intentions(&catalog.IntentionsQuery{})
+	overview, err := s.plan(q.call.Read)
+	if err != nil {
+		return nil, err
+	}
+	v, err := q.call.Read(overview)
 	if err != nil {
 		return nil, err
 	}
 	all := instances(v.([]*catalog.NodeOverview))
-	s := neighbourFinder{q: q, of: q.Arg, services: q.summaries(all), intentions: intentions, hidden: hidden,
-		absent: map[string]bool{},
-		out:    &topology{Upstreams: []*neighbour{}, Downstreams: []*neighbour{}}}
+	s.services = q.summaries(all)
 	if q.has("verdict") {
 		s.out.DefaultAllow = new(q.api.cfg.OpenMesh())
 	}
@@ -220,7 +225,7 @@ func (s *neighbourFinder) remoteUpstream(u *catalog.Upstream) error {
 // gateways finds the gateways that lead to the service, or the services that it leads to as a gateway.
 func (s *neighbourFinder) gateways() error {
 	for _, name := range slices.Sorted(maps.Keys(s.services)) {
-		behind, err := s.behind(name, s.services[name].Kind)
+		behind, err := servicesBehind(s.q.call.Read, name, s.services[name].Kind)
 		if err != nil {
 			return err
 		}
@@ -235,11 +240,11 @@ func (s *neighbourFinder) gateways() error {
 	return nil
 }
 
-// behind are the services that a gateway lets callers from outside the mesh reach; none for other services.
-func (s *neighbourFinder) behind(name, kind string) (names []string, err error) {
+// servicesBehind are the services that a gateway lets callers from outside the mesh reach; none for other services.
+func servicesBehind(read readFunc, name, kind string) (names []string, err error) {
 	switch kind {
 	case catalog.KindIngressGateway:
-		v, err := s.q.call.Read(&catalog.GatewayServicesQuery{Gateway: name})
+		v, err := read(&catalog.GatewayServicesQuery{Gateway: name})
 		if err != nil {
 			return nil, err
 		}
@@ -247,7 +252,7 @@ func (s *neighbourFinder) behind(name, kind string) (names []string, err error) 
 			names = appendNew(names, g.Service.Name)
 		}
 	case catalog.KindAPIGateway:
-		v, err := s.q.call.Read(&catalog.ConfigEntriesQuery{Kind: boundGateway})
+		v, err := read(&catalog.ConfigEntriesQuery{Kind: boundGateway})
 		if err != nil {
 			return nil, err
 		}

@@ -51,9 +51,12 @@ func CoreQueries() []catalog.Query {
 
 func serviceQueries() (all []catalog.Query) {
 	names := append([]string{"WEB", ""}, services...)
+	all = append(all, &catalog.OverviewQuery{Services: services}, &catalog.OverviewQuery{Bare: true},
+		&catalog.OverviewQuery{Around: "none", Transparent: true})
 	for _, s := range names {
 		all = append(all, &catalog.HealthServiceQuery{Service: s, Mesh: true},
-			&catalog.HealthServiceQuery{Service: s, PassingOnly: true, Mesh: true})
+			&catalog.HealthServiceQuery{Service: s, PassingOnly: true, Mesh: true},
+			&catalog.OverviewQuery{Services: []string{s}}, &catalog.OverviewQuery{Around: s})
 	}
 	for _, meta := range metas[1:] {
 		all = append(all, &catalog.NodesQuery{NodeMeta: meta}, &catalog.ServicesQuery{NodeMeta: meta},

@@ -45,15 +45,18 @@ func gatewayDump(c *call, l *lookup) (any, error) {
 		catalog.CheckServiceNode
 		GatewayService *catalog.GatewayService
 	}
-	q := &catalog.GatewayServicesQuery{Gateway: l.ServiceName}
-	if err := c.Combine(q, &catalog.OverviewQuery{}); err != nil {
+	if err := c.CombineGateway(l.ServiceName); err != nil {
 		return nil, err
 	}
-	links, err := readList[*catalog.GatewayService](c, q)
+	links, err := readList[*catalog.GatewayService](c, &catalog.GatewayServicesQuery{Gateway: l.ServiceName})
 	if err != nil {
 		return nil, err
 	}
-	all, err := c.Instances("")
+	var names []string
+	for _, link := range links {
+		names = append(names, link.Service.Name)
+	}
+	all, err := c.InstancesOf(names)
 	var dump []way
 	for _, link := range links {
 		before := len(dump)

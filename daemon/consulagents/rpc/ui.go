@@ -151,7 +151,11 @@ func serviceTopology(c *call, t *struct{ ServiceName, ServiceKind string }) (any
 	if err != nil {
 		return nil, err
 	}
-	all, err := c.Instances("")
+	var names []string
+	for _, n := range slices.Concat(shown.Upstreams, shown.Downstreams) {
+		names = append(names, n.Name)
+	}
+	all, err := c.InstancesOf(names)
 	topology := map[string]any{"MetricsProtocol": shown.Protocol, "TransparentProxy": shown.TransparentProxy}
 	side(topology, "Upstream", shown.Upstreams, all)
 	side(topology, "Downstream", shown.Downstreams, all)
