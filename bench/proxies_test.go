@@ -14,9 +14,11 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"concord/bench/proxy"
 	"concord/internal/testcluster"
 	"concord/mesh/xds"
 )
@@ -124,33 +126,15 @@ func openProxies(b *testing.B, address string, n int, id func(int) string) *open
 	return all
 }
 
-// follow does what an Envoy does.
+// follow counts the responses with endpoints.
 func (all *openedProxies) follow(conn *grpc.ClientConn, node *core.Node) {
-	stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).DeltaAggregatedResources(all.b.Context())
-	if err != nil {
-		all.b.Error(err)
-		return
-	}
-	_ = stream.Send(&discovery.DeltaDiscoveryRequest{Node: node, TypeUrl: xds.Cluster})
-	_ = stream.Send(&discovery.DeltaDiscoveryRequest{TypeUrl: xds.Listener})
-	for {
-		r, err := stream.Recv()
-		if err != nil {
-			return
-		}
-		if r.TypeUrl == xds.Cluster {
-			ask := &discovery.DeltaDiscoveryRequest{TypeUrl: xds.Endpoint}
-			for _, c := range r.Resources {
-				if c.Name != "local_app" {
-					ask.ResourceNamesSubscribe = append(ask.ResourceNamesSubscribe, c.Name)
-				}
-			}
-			_ = stream.Send(ask)
-		}
-		_ = stream.Send(&discovery.DeltaDiscoveryRequest{TypeUrl: r.TypeUrl, ResponseNonce: r.Nonce})
+	err := proxy.Follow(all.b.Context(), conn, node, func(r *discovery.DeltaDiscoveryResponse) {
 		if r.TypeUrl == xds.Endpoint {
 			all.updates.Done()
 		}
+	})
+	if conn.GetState() != connectivity.Shutdown {
+		all.b.Error(err)
 	}
 }
 

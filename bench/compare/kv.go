@@ -144,28 +144,45 @@ func (t *trial) memoryOfKeys(ctx context.Context) error {
 	return err
 }
 
-// folders lists the folders of many keys. A write comes before each request, so that no cache has the response.
+// folders lists the folders of many keys.
 func (t *trial) folders(ctx context.Context) error {
-	const requests = 5
 	n := t.sized(t.work.size)
 	if err := t.loadKeys(ctx, n); err != nil {
 		return err
 	}
+	return t.list(ctx, "/v1/kv/load/?keys&separator=/", (n+keysInFolder-1)/keysInFolder)
+}
+
+// names lists the names of keys whose values have the given size.
+func names(size int) func(*trial, context.Context) error {
+	return func(t *trial, ctx context.Context) error {
+		n := t.sized(t.work.size)
+		put := t.loadClients(ctx, func(c kvClient, i int) error { return c.put(keyName(i), randomValue(i, size)) })
+		if err := fill(ctx, usualClients, n, put); err != nil {
+			return err
+		}
+		return t.list(ctx, "/v1/kv/load/?keys", n)
+	}
+}
+
+// list measures a list of names. A write comes before each request, so that no cache has the response.
+func (t *trial) list(ctx context.Context, path string, want int) error {
+	const requests = 5
 	t.settle(ctx)
+	h := newHTTP(ctx, t.leader.HTTP)
 	var latencies []time.Duration
 	c, err := t.measured(ctx, func() error {
 		for i := range requests {
-			if err := newHTTP(ctx, t.leader.HTTP).put(keyName(0)+strconv.Itoa(i), value); err != nil {
+			if err := h.put(keyName(0), []byte(strconv.Itoa(i))); err != nil {
 				return err
 			}
-			var folders []string
 			began := time.Now()
-			if err := t.leader.Call(ctx, "GET", "/v1/kv/load/?keys&separator=/", nil, &folders); err != nil {
+			if err := h.do("GET", path, nil, nil); err != nil {
 				return err
 			}
 			latencies = append(latencies, time.Since(began))
-			if want := (n + keysInFolder - 1) / keysInFolder; len(folders) != want {
-				return fmt.Errorf("%d folders instead of %d", len(folders), want)
+			if got := bytes.Count(h.body.Bytes(), []byte(`"load/`)); got != want {
+				return fmt.Errorf("%d names instead of %d", got, want)
 			}
 		}
 		return nil

@@ -31,7 +31,7 @@ func TestConcordAlone(t *testing.T) {
 	dir, data := t.TempDir(), t.TempDir()
 	saved := filepath.Join(dir, "raw.json")
 	rows := []string{"put1", "http", bareStoredRow, bareGetRow, bareConsistentRow, "get", "watch-key", "watch-service",
-		"health1000", "dns-srv", "folders", "restore"}
+		"health1000", "dns-srv", "folders", "names-large", "restore"}
 	var out, progress, again bytes.Buffer
 	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
 		"-rate=20", "-time=200ms", "-clients=2", "-scale=0.002", "-dir", data, "-save", saved}, &out, &progress)
@@ -74,16 +74,16 @@ func TestLargeValuesFloodsAndTheSecurePath(t *testing.T) {
 	}
 }
 
-func TestRealAndPlayedAgentsHaveAllFigures(t *testing.T) {
+func TestAgentsAndProxiesHaveAllFigures(t *testing.T) {
 	t.Parallel()
 	saved := filepath.Join(t.TempDir(), "raw.json")
 	var progress bytes.Buffer
-	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows=follow100,fleet1000", "-rounds=1",
-		"-time=2s", "-scale=0.03", "-dir", t.TempDir(), "-save", saved}, io.Discard, &progress)
+	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows=follow100,fleet1000,transparent",
+		"-rounds=1", "-time=2s", "-scale=0.03", "-dir", t.TempDir(), "-save", saved}, io.Discard, &progress)
 	require.NoError(t, err, "%s", &progress)
 	r, err := loadResults(saved)
 	require.NoError(t, err)
-	require.Len(t, r.works(), 2)
+	require.Len(t, r.works(), 3)
 	for _, w := range r.works() {
 		for _, m := range w.metrics(w.main) {
 			require.Positive(t, r.figure(w.name, concord, m).median, "%s: %s", w.name, m)

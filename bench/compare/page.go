@@ -52,6 +52,11 @@ var pageSections = []pageSection{
 		{"watch-key", elapsed, "waking 5,000 blocking queries"}, {"watch-key", memory, detail + "memory"},
 		{"memory", memory, "memory with 100,000 keys"}, {"memory", diskBytes, detail + "disk writes to load them"},
 		{largeRow, rate, "PUT of 100 KB"}, {largeRow, diskBytes, detail + "disk writes"},
+		{"names", elapsed, "names of 50,000 values of 1 KB"},
+		{"names-large", elapsed, "names of 2,500 values of 100 KB"},
+	}},
+	{"150 transparent proxies", []pageLine{
+		{transparentRow, changeCPU, "CPU for another registration"}, {transparentRow, memory, detail + "server's memory"},
 	}},
 	{"Through a client agent", []pageLine{
 		{"agent-put", rate, "PUT with TLS and ACLs"},

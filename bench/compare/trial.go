@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"os"
 	"runtime"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"concord/bench/cluster"
+	"concord/internal/freeport"
 	"concord/internal/sleep"
 )
 
@@ -32,6 +34,7 @@ type trial struct {
 	work    *work
 	cluster *cluster.Cluster
 	leader  *cluster.Process
+	grpc    string // the address of the server's gRPC port, in a row of the mesh
 	// entrance returns a client of the agent that gets the load: the leader, or the client agent of a secure row.
 	entrance func(context.Context) *httpClient
 
@@ -64,9 +67,17 @@ func (t *trial) start(ctx context.Context) (err error) {
 	if t.Role == machine || ctx.Err() != nil {
 		return nil
 	}
-	o := cluster.Options{Servers: t.work.servers, Dir: t.temp, DefaultTimers: t.work.defaultTimers, Secure: t.work.secure}
+	o := cluster.Options{Servers: t.work.servers, Dir: t.temp, DefaultTimers: t.work.defaultTimers,
+		Secure: t.work.secure || t.work.mesh, Config: map[string]any{}}
 	if t.profiled() {
-		o.Config = map[string]any{"enable_debug": true}
+		o.Config["enable_debug"] = true
+	}
+	if t.work.mesh {
+		port, err := freeport.Find()
+		if err != nil {
+			return err
+		}
+		t.grpc, o.Config["ports"] = fmt.Sprint("127.0.0.1:", port), map[string]any{"grpc": port}
 	}
 	c, err := cluster.Start(ctx, t.programs[t.Role.program()], o)
 	if err != nil {

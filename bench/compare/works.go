@@ -24,6 +24,7 @@ type work struct {
 	servers       int // 0: it measures the machine
 	defaultTimers bool
 	secure        bool // it has TLS and ACLs, and its load enters at a client agent
+	mesh          bool // its only server has ACLs and a gRPC port
 	rate          int  // of an open loop, unless -rate is given
 	etcd          bool // etcd can do it
 	waits         bool // it needs next to no CPU time, so all such trials run at once
@@ -95,6 +96,11 @@ var works = []*work{
 	{name: "dns-srv", title: "DNS SRV, # instances", size: 30, run: lookups(dns.TypeSRV), main: rate, servers: 1},
 	{name: "register1", title: "registration, one server", run: (*trial).registrations, main: rate, servers: 1},
 	{name: "register3", title: "registration, three servers", run: (*trial).registrations, main: rate, servers: 3},
+	{name: transparentRow, title: "an unrelated registration beside # transparent proxies", size: 150,
+		run: (*trial).transparentProxies, main: changeCPU, servers: 1, mesh: true, also: []metric{memory}},
+	{name: "names", title: "`?keys` of # values of 1 KB", size: 50_000, run: names(1000), main: elapsed, servers: 1},
+	{name: "names-large", title: "`?keys` of # values of 100 KB", size: 2500, run: names(largeValue), main: elapsed,
+		servers: 1},
 	{name: "folders", title: "`?keys&separator=/` over # keys", size: 1_000_000, run: (*trial).folders, main: elapsed,
 		servers: 1, onRequest: true},
 	{name: "watch-wide", title: "300 blocking queries on # instances woken", size: 10_000, main: elapsed, servers: 1,
