@@ -46,6 +46,10 @@ func (s *neighbourFinder) plan(read readFunc) (*catalog.OverviewQuery, error) {
 	}
 	s.q.call.Meta.Filtered = filtered // That query tells only whether the client's rules could hide something.
 	around := instances(v.([]*catalog.NodeOverview))
+	linked, err := s.linkedByGateways(read, around) // also for the whole catalog, which lacks the gateways' entries
+	if err != nil {
+		return nil, err
+	}
 	names, transparent := s.namedByProxies(around)
 	if transparent && s.permits(s.of, "") {
 		return overviewOfServices(nil), nil
@@ -61,8 +65,7 @@ func (s *neighbourFinder) plan(read readFunc) (*catalog.OverviewQuery, error) {
 			names = append(names, i.DestinationName)
 		}
 	}
-	linked, err := s.linkedByGateways(read, around)
-	return overviewOfServices(append(names, linked...)), err
+	return overviewOfServices(append(names, linked...)), nil
 }
 
 // namedByProxies returns the service, its upstreams, and the services of proxies that may call it. It also tells whether

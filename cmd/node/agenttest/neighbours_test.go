@@ -3,6 +3,7 @@ package agenttest
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -107,12 +108,20 @@ func (a *Agent) compareNeighbours(whole *atomic.Bool, token, path string, before
 		return r
 	}
 	waitAt := func(r Response) Response { return read(fmt.Sprintf("&index=%s&wait=%s", r.Index(), wait)) }
+	number := func(r Response) uint64 {
+		index, err := strconv.ParseUint(r.Index(), 10, 64)
+		require.NoError(a.w, err)
+		return index
+	}
 	now := read("")
 	whole.Store(true)
 	want := read("")
 	whole.Store(false)
 	require.Equal(a.w, want.Body, now.Body, "%s with %s", path, token)
 	require.Equal(a.w, want.Header.Get(filtered), now.Header.Get(filtered), "%s with %s", path, token)
+	if before.OK() {
+		require.LessOrEqual(a.w, number(before), number(now), "the index of %s goes back", path)
+	}
 	if before.OK() && before.Body != now.Body {
 		require.Less(a.w, waitAt(before).Took, wait, "%s misses a change from %s: %s to %s: %s", path,
 			before.Index(), before.Body, now.Index(), now.Body)
