@@ -40,3 +40,17 @@ func TestProxiesAreFoundByEverySpelling(t *testing.T) {
 	c := ProxyConfig{DestinationServiceName: "web", Upstreams: []Upstream{{DestinationName: "db2"}}}
 	require.False(t, mayName([]byte(c.Proxy()), []byte("db")))
 }
+
+func TestUsageCountsNativeInstancesWithPorts(t *testing.T) {
+	t.Parallel()
+	s := newScript(t)
+	for id, ports := range map[string]Ports{"plain": nil, "named": {{"http", 1, true}, {"admin", 2, false}}} {
+		r := node("n")
+		r.Service = &NodeService{ID: id, Service: "Web", Port: 1, Ports: ports, Mesh: Mesh{Connect: Connect{Native: true}}}
+		require.NoError(t, Prepare(r))
+		s.do(r)
+	}
+	s.do(withService("n", "web"))
+	u, _ := ask[*Usage](s, &UsageQuery{})
+	require.Equal(t, [2]uint64{3, 2}, [2]uint64{u.Instances, u.Native})
+}
