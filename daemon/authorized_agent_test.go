@@ -15,6 +15,7 @@ import (
 	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/userevent"
+	"concord/mesh/follow"
 	"concord/node/local"
 	"concord/wire"
 )
@@ -106,6 +107,8 @@ func arguments(t *testing.T, method reflect.Type) (all []reflect.Value) {
 			v = "web"
 		case reflect.TypeFor[*local.Service]():
 			v = &local.Service{Service: catalog.NodeService{ID: "web", Service: "web"}}
+		case reflect.TypeFor[follow.Key]():
+			v = follow.Key{ID: "web"}
 		case reflect.TypeFor[*wire.Request]():
 			v = &wire.Request{Read: &wire.Read{Query: &catalog.KVGetQuery{Key: "a"}}}
 		default:
