@@ -54,7 +54,8 @@ var growthExceptions = []growthException{
 
 	{`/proxy-`, "defaults", "Chains and the lists of the mesh depend on defaults. The cache shares each among all proxies."},
 	{`/proxy-.*(sidecar|terminating)`, "intention", "All intentions share one topic, and so one index."},
-	{`/proxy-transparent`, "grows", "It may call any service, so it reads their names, and the intentions of its source."},
+	{`/proxy-transparent`, "grows",
+		"It may call any service. One scan of the mesh finds their names for all proxies. Intentions have no index by source."},
 	{`/proxy-sidecar-that-calls-a-peer`, "grows", "It follows the mesh gateways, and no index has the kinds of instances."},
 	{`/proxy-.*some-nodes`, "node sidecar", "Its token sees a service only while that has an instance on one of its nodes."},
 	{`/proxy-(ingress|terminating|mesh)-gateway`, "node instance sidecar",
