@@ -171,7 +171,8 @@ type Told struct {
 	To       Origin
 	Response *wire.Response
 	// Read has the query of another agent, for a driver that has no room for the response yet. Several may share it.
-	Read *ReadTask
+	Read     *ReadTask
+	Deadline time.Duration // as in ReadTask
 }
 
 // ReadTask asks for the answer to a query. If it came from a Token or Peer, the Env completes Response and answers.
@@ -186,7 +187,8 @@ type ReadTask struct {
 	Time     time.Duration
 	Response *wire.Response
 	Queue    ReadQueue
-	For      Reader // zero: this server itself
+	For      Reader        // zero: this server itself
+	Deadline time.Duration // when To stops waiting, on the node's clock
 }
 
 // Reader says whose share of a server's workers a read takes.

@@ -139,7 +139,7 @@ func (rs *reads) run(c *call) {
 	resp = c.Trail.On(resp)
 	s.n.calls.Delivered(c)
 	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Copy: c.Req.Read.Copy, Client: s.n.Client(c.Req),
-		Time: s.n.wall, Response: resp, Queue: queueOf(c.Req.Read), For: readerOf(c.Req)})
+		Time: s.n.wall, Response: resp, Queue: queueOf(c.Req.Read), For: readerOf(c.Req), Deadline: c.Deadline})
 }
 
 func readerOf(req *wire.Request) Reader {

@@ -215,7 +215,7 @@ func (t *answerBatch) add(wt *waiter) {
 	if t.read == nil && c.Origin.Peer != "" {
 		t.read = &ReadTask{Query: t.g.query, Copy: t.g.copy, Client: t.g.client}
 	}
-	t.told = append(t.told, Told{c.Origin, resp, t.read})
+	t.told = append(t.told, Told{c.Origin, resp, t.read, c.Deadline})
 }
 
 // leased asks for the lease once for all waiters.

@@ -120,7 +120,7 @@ func (r *Runner) answerBlocking(t *node.Told, last *lastTold) {
 	m := r.rooms.of(last.size)
 	if m != nil && !m.claim(t.To.Conn, last.size) {
 		again := *t.Read
-		again.To = t.To
+		again.To, again.Deadline = t.To, t.Deadline
 		r.deferRead(m, again, *t.Response, true)
 		return
 	}
@@ -166,6 +166,10 @@ func (r *Runner) answerDeferred(m *room) {
 // the read keeps its consistency.
 func (r *Runner) readAgain(turnIn *room, d *deferredRead) {
 	now, wall := r.clocks()
+	if now >= d.Deadline { // its agent has given up, and may have asked again
+		r.respond(d.To, noRoom)
+		return
+	}
 	if view := r.view.Load(); view != nil && d.Response.Consistency == wire.Stale {
 		d.Response.LastContact = view.Age(now)
 	}

@@ -116,6 +116,34 @@ func TestADeferredReadSeesThePresentState(t *testing.T) {
 	})
 }
 
+// An agent that has given up asks again. If its former reads were still answered, the link would never be free.
+func TestADeferredReadEndsAtItsDeadline(t *testing.T) {
+	t.Parallel()
+	for _, blocking := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			const size, n = 100 << 10, 50
+			r, link := behindSlowLink(t, size)
+			if blocking {
+				askFor(r, 1, n, do(t, r, get("key", wire.Stale)).Answer.Index)
+				setSize(t, r, size+1)
+			} else {
+				askFor(r, 1, n, 0)
+			}
+			queued := len(link.queue)
+			time.Sleep(time.Minute + r.node.Config().RequestTimeout)
+			askFor(r, 1, 1, 0)
+			for range queued {
+				(<-link.queue).done(true)
+			}
+			synctest.Wait()
+			for range n - queued {
+				require.Equal(t, wire.Busy, (<-link.queue).Code)
+			}
+			require.Equal(t, wire.OK, (<-link.queue).Code)
+		})
+	}
+}
+
 func TestOtherTrafficPassesDeferredReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
