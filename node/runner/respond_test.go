@@ -136,10 +136,11 @@ func TestADeferredReadEndsAtItsDeadline(t *testing.T) {
 				(<-link.queue).done(true)
 			}
 			synctest.Wait()
-			for range n - queued {
-				require.Equal(t, wire.Busy, (<-link.queue).Code)
+			codes := map[wire.Code]int{}
+			for range len(link.queue) {
+				codes[(<-link.queue).Code]++
 			}
-			require.Equal(t, wire.OK, (<-link.queue).Code)
+			require.Equal(t, map[wire.Code]int{wire.Busy: n - queued, wire.OK: 1}, codes)
 		})
 	}
 }

@@ -36,11 +36,23 @@ const (
 
 // line is what a room has of one connection.
 type line struct {
-	conn  uint64
-	held  int
-	reads []*deferredRead
-	turns *list.List // first or further; nil: neither
-	turn  *list.Element
+	conn   uint64
+	held   int
+	reads  []*deferredRead
+	newest bool       // the next turn is that of the newest read
+	turns  *list.List // first or further; nil: neither
+	turn   *list.Element
+}
+
+// take removes the oldest and the newest read in turns. In a long line, only the clients of new reads may still wait.
+func (l *line) take() (d *deferredRead) {
+	if last := len(l.reads) - 1; l.newest {
+		d, l.reads[last], l.reads = l.reads[last], nil, l.reads[:last]
+	} else {
+		d, l.reads[0], l.reads = l.reads[0], nil, l.reads[1:]
+	}
+	l.newest = !l.newest
+	return d
 }
 
 // deferredRead has a Response without an answer.
@@ -100,8 +112,7 @@ func (m *room) next() *deferredRead {
 	if l == nil {
 		return nil
 	}
-	d := l.reads[0]
-	l.reads[0], l.reads = nil, l.reads[1:]
+	d := l.take()
 	m.deferred--
 	l.turns.MoveToBack(l.turn)
 	m.place(l)

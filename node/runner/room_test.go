@@ -44,6 +44,21 @@ func TestConnectionsShareARoom(t *testing.T) {
 	require.Zero(t, m.held+m.deferred)
 }
 
+// A new read does not wait for a long line, and new reads do not starve the old ones.
+func TestALineIsServedFromBothEnds(t *testing.T) {
+	t.Parallel()
+	m := newRoom(roomBounds{conn: 1, shared: 1, all: 1})
+	for id := range uint64(5) {
+		d := readFor(1)
+		d.To.ID = id
+		m.add(d)
+	}
+	for _, id := range []uint64{0, 4, 1, 3, 2} {
+		require.Equal(t, id, m.next().To.ID)
+	}
+	require.Empty(t, m.lines)
+}
+
 func TestDeferredReadsAreBounded(t *testing.T) {
 	t.Parallel()
 	m := newRoom(roomBounds{})
