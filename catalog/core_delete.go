@@ -11,8 +11,9 @@ const (
 	smallRow = 16 << 10
 )
 
-// deleteAll deletes the rows whose keys have a prefix. The state is the same whichever way it takes.
-func (a *applier) deleteAll(prefix []byte) {
+// deleteAll deletes the rows whose keys have a prefix, and tells whether there were any. The state is the same whichever
+// way it takes.
+func (a *applier) deleteAll(prefix []byte) bool {
 	var names [][]byte
 	few := true
 	a.scan(prefix, func(k, value []byte) bool {
@@ -22,9 +23,10 @@ func (a *applier) deleteAll(prefix []byte) {
 	})
 	if !few {
 		a.deleteRange(prefix, prefixEnd(prefix))
-		return
+		return true
 	}
 	for _, k := range names {
 		a.delete(k)
 	}
+	return len(names) > 0
 }

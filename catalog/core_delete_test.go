@@ -10,10 +10,17 @@ import (
 	"concord/store"
 )
 
-// rangeCounter counts the ranges that are deleted in the catalog's tables.
+// rangeCounter counts the ranges that are deleted in the catalog's tables, and the scans of keys.
 type rangeCounter struct {
 	store.Batch
-	ranges int
+	ranges, scans int
+}
+
+func (b *rangeCounter) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	if lo[0] == tableKV {
+		b.scans++
+	}
+	return b.Batch.Scan(lo, hi, fn)
 }
 
 func (b *rangeCounter) DeleteRange(lo, hi []byte) error {
@@ -39,6 +46,7 @@ func TestOnlyLargeTreesAreDeletedAsRanges(t *testing.T) {
 			require.NoError(t, err)
 			require.True(t, result.OK)
 			require.Equal(t, c.ranges, b.ranges, "%+v, %T", c, cmd)
+			require.Equal(t, 2, b.scans, "each steps over the keys that were deleted there before")
 
 			left, err := Run(b, &KVKeysQuery{})
 			require.NoError(t, err)

@@ -232,14 +232,12 @@ func (a *applier) kvDelete(name string, old *storedEntry, exists bool) {
 // kvDeleteTree deletes all keys with a prefix. It leaves one grave, however many keys there are.
 func (a *applier) kvDeleteTree(prefix string) {
 	lo := key(tableKV, prefix)
-	if !a.exists(lo) {
+	a.noteTree(prefix)
+	if !a.deleteAll(lo) {
 		return
 	}
-	a.noteTree(prefix)
-	a.deleteAll(lo)
 	a.forgetLocks(prefix)
-	if ttls := key(tableKeyTTLs, prefix); a.exists(ttls) {
-		a.deleteAll(ttls)
+	if a.deleteAll(key(tableKeyTTLs, prefix)) {
 		a.touch(Topic{Kind: TopicKeyTTLs})
 	}
 	t := Topic{Kind: TopicKVTree, Name: prefix}

@@ -118,11 +118,9 @@ func (c *UpdateCoordinates) apply(a *applier) Result {
 
 // deleteCoordinates removes the coordinates of a node together with the node.
 func (a *applier) deleteCoordinates(n *Node) {
-	all := key(tableCoordinates, fold(n.Node))
-	if !a.exists(all) {
+	if !a.deleteAll(key(tableCoordinates, fold(n.Node))) {
 		return
 	}
-	a.deleteAll(all)
 	a.touch(Topic{Kind: TopicCoordinates})
 	a.touch(topicCoordinate(n.Node))
 	a.retire(topicCoordinate(n.Node))

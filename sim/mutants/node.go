@@ -100,7 +100,7 @@ var data = []Mutant{
 	{Name: "cas-ignores-index", What: "check-and-set sets whatever the index", File: "catalog/kv.go",
 		Old: "if exists != (c.Index != 0) || old.ModifyIndex != c.Index {", New: "if exists != (c.Index != 0) {"},
 	{Name: "delete-tree-too-little", What: "deleting a tree leaves the key that equals the prefix, and all after it", File: "catalog/kv.go",
-		Old: "	a.deleteAll(lo)\n", New: "	a.delete(lo)\n"},
+		Old: "	if !a.deleteAll(lo) {\n", New: "	found := a.exists(lo)\n	if a.delete(lo); !found {\n"},
 	{Name: "deletion-leaves-no-index", What: "a deletion changes no index", File: "catalog/kv.go",
 		Old: "	a.delete(key(tableKV, name))\n	t := Topic{Kind: TopicKV, Name: name}\n	a.addGrave(t, a.index)\n", New: "	a.delete(key(tableKV, name))\n	t := Topic{Kind: TopicKV, Name: name}\n"},
 	{Name: "index-goes-back", What: "a list has the index of its last entry, not of its newest", File: "catalog/kv.go",
