@@ -40,7 +40,7 @@ func versionOf(class transport.Class) byte {
 func (t *Transport) writePart(c *conn, a *answer) error {
 	left := a.payload[a.written:]
 	n := min(len(left), partSize)
-	head := uint32(aPart | n)
+	head := aPart | uint32(n)
 	if n == len(left) {
 		head |= theLast
 	}
