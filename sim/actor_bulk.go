@@ -32,7 +32,7 @@ func newBulkWriters(w *World) (all []actor) {
 	value := make([]byte, w.Options.Bulk)
 	copy(value, "bulk.")
 	for id := range bulkWriterCount {
-		x := &bulkWriter{key: "bulk/" + strconv.Itoa(id), value: value, spare: id >= bulkWriterCount/2}
+		x := &bulkWriter{key: "bulk/" + strconv.Itoa(id), value: value, spare: id > 0}
 		x.loop = w.newLoop("bulk", x.key, 100*ms, second, x.next)
 		x.steady = w.Options.Liveness > 0
 		all = append(all, x)
@@ -57,8 +57,8 @@ func (x *bulkWriter) next() {
 
 // overloads tells whether this writer pauses in liveness mode, because the only thin server leads. The load is sized
 // to leave that server behind as a follower. As the leader it sends each value to all followers, beside heartbeats and
-// gossip, and responses wait in the same queue. With all writers that takes longer than a probe waits. Half of them
-// still fill the link.
+// gossip, and responses wait in the same queue. A forwarded write may be late twice, and so pass that queue four times.
+// With a second writer, that can take longer than a probe waits. One still fills most of the link.
 func (x *bulkWriter) overloads(leader *Host) bool {
 	o := &x.w.Options
 	return x.spare && o.Liveness > 0 && o.Network.Thin == 1 && x.w.net.IsThrottled(leader.index)

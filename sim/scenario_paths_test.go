@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -137,7 +138,14 @@ func TestFollowersReadBehindACongestedLeader(t *testing.T) {
 // The load of liveness mode keeps a thin leader's uplink busy, but leaves a follower's client the time for a write.
 func TestBulkLoadLeavesTimeForWritesBehindAThinLeader(t *testing.T) {
 	t.Parallel()
-	w := settled(t, Options{Seed: 1, Servers: 5})
+	for seed := range uint64(16) {
+		t.Run(fmt.Sprint(seed+1), func(t *testing.T) { writeBehindAThinLeader(t, seed+1) })
+	}
+}
+
+func writeBehindAThinLeader(t *testing.T, seed uint64) {
+	t.Parallel()
+	w := settled(t, Options{Seed: seed, Servers: 5})
 	leader := w.leader()
 	w.net.Throttle(leader.index, 64<<10)
 	w.Options.Bulk, w.Options.Network.Thin, w.Options.Network.Bandwidth = 21<<10, 1, 64<<10
