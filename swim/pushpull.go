@@ -94,7 +94,7 @@ func (n *Node) learnFromState(u *Update, spread bool) {
 		return // a shortcut, because nearly all claims of a push/pull are known
 	}
 	accused := u.State == StateDead || u.State == StateLeft && u.From != u.Name
-	if m != nil && !m.isGone() && accused && n.cfg.has(Suspicion) {
+	if m != nil && !m.isGone() && accused && n.cfg.has(Suspicion) && u.Validate() == nil {
 		c := *u
 		c.State, c.From, c.Tags, c.Age, c.Prune = StateSuspect, n.cfg.Name, nil, 0, false
 		n.learn(&c, spread)
