@@ -43,6 +43,7 @@ type work struct {
 	held      []Claim  // that the member has replaced, or has made of what it received
 	replaced  []belief // kept only if a rule is waived
 	forgotten []string // the rest of Step.Forgotten
+	metRival  bool     // in a claim of this step
 }
 
 // NewJudge returns the judge of a member whose first step is yet to come. That one must have Step.Started.

@@ -82,10 +82,11 @@ func (j *Judge) receive(m *Message) {
 func (j *Judge) learn(c *Claim, quiet bool) {
 	s, b := &j.member, j.member.belief(c.Name)
 	if c.Name == s.own.Name {
-		if j.enabled(refute, Args{Claim: c}) {
+		if j.outbidFirst(); j.enabled(refute, Args{Claim: c}) {
 			j.change(c.Name, refute, Args{Claim: c})
 		} else if s.isRival(c) {
 			j.take(meetRival, Args{Claim: c})
+			j.work.metRival = true
 		}
 		return
 	}
@@ -106,6 +107,20 @@ func (j *Judge) learn(c *Claim, quiet bool) {
 			left := Claim{Name: b.Name, State: Left, Incarnation: b.Incarnation, From: b.Name, ID: b.ID, Addr: b.Addr,
 				Scope: b.Scope}
 			j.change(c.Name, retire, Args{Claim: &left})
+		}
+	}
+}
+
+// outbidFirst follows a member that has outbid a rival, before the same message's next claim about it is judged. That
+// claim may be false of the former incarnation, and outdated by the new one.
+func (j *Judge) outbidFirst() {
+	if !j.work.metRival {
+		return
+	}
+	s := &j.member
+	for _, is := range j.work.step.Beliefs {
+		if is.Incarnation = min(is.Incarnation, s.outbid); is.Name == s.own.Name && is.Incarnation > s.own.Incarnation {
+			j.change(is.Name, outbid, Args{Claim: &is.Claim})
 		}
 	}
 }
