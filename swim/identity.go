@@ -178,7 +178,7 @@ func (d *identity) rejects(joiner *Update) bool {
 		d.notice(Warn, joiner.Name, "%s; node %s at %v has the same name, and is rejected while that one responds",
 			reserved(twin.Name, twin.ID, twin.Addr), joiner.ID, joiner.Addr)
 	}
-	if twin == d.members.self.claim && !d.isSettled() {
+	if twin == d.members.self.claim && !d.isSettled() && d.isPlausible(joiner) {
 		d.challenge(joiner) // neither of them was here first
 		d.rival.rejected = true
 	}
@@ -194,7 +194,10 @@ func (d *identity) isTaken(reply *Message) bool {
 		return false
 	}
 	twin := reply.Members[i]
-	if d.challenge(twin); d.rival.claim == nil || d.rival.claim.Name != twin.Name {
+	if d.isPlausible(twin) {
+		d.challenge(twin)
+	}
+	if d.rival.claim == nil || d.rival.claim.Name != twin.Name {
 		d.joins.onReply(reply.Seq, d.takenBy(twin))
 	} else {
 		d.rival.inPool = slices.ContainsFunc(reply.Members, func(u *Update) bool { return isLive(u) && !d.cfg.sameID(u, own) })
@@ -206,7 +209,8 @@ func (d *identity) isTaken(reply *Message) bool {
 // claim would otherwise pass for this member's own from before a restart. The join waits for the challenge.
 func (d *identity) meetsCopy(reply *Message) bool {
 	own, u := d.members.self.claim, claimIn(reply.Members, reply.From)
-	if d.settled || u == nil || u.Name != own.Name || u.ID == "" || u.ID != own.ID || u.Addr == own.Addr {
+	if d.settled || u == nil || u.Name != own.Name || u.ID == "" || u.ID != own.ID || u.Addr == own.Addr ||
+		!d.isPlausible(u) {
 		return false
 	}
 	d.challenge(u)

@@ -15,15 +15,18 @@ const ordinary = 1 << 41
 func LatestIncarnation(wall time.Time) uint64 { return ordinary + uint64(max(0, wall.UnixMicro())) }
 
 // isTooHigh tells whether an incarnation is above that of any honest member.
-func (n *Node) isTooHigh(incarnation uint64) bool {
+func (e *env) isTooHigh(incarnation uint64) bool {
 	if incarnation <= ordinary {
 		return false
 	}
-	if n.cfg.Wall == nil {
-		return incarnation > LatestIncarnation(time.Unix(0, int64(n.now)))
+	if e.cfg.Wall == nil {
+		return incarnation > LatestIncarnation(time.Unix(0, int64(e.now)))
 	}
-	return incarnation > LatestIncarnation(n.cfg.Wall())
+	return incarnation > LatestIncarnation(e.cfg.Wall())
 }
+
+// isPlausible is isCredible for a claim that is not merged, and reports nothing.
+func (e *env) isPlausible(u *Update) bool { return u.Validate() == nil && !e.isTooHigh(u.Incarnation) }
 
 // isCredible reports whether a claim is valid and its incarnation not too high. This member's own incarnation is never
 // too high, even if the clock was set back.

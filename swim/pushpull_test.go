@@ -27,3 +27,27 @@ func TestAMalformedFailureInAPushPullStartsNoSuspicion(t *testing.T) {
 		}
 	}
 }
+
+// A member outbids a rival that does not respond. Above an incarnation that is too high, nobody would believe it any more.
+func TestAnImplausibleRivalIsNotOutbid(t *testing.T) {
+	t.Parallel()
+	for name, rival := range map[string]struct {
+		id string
+		in MessageType
+	}{
+		"a copy that replies":     {"id-self", MsgPushPullReply},
+		"a namesake that replies": {"other", MsgPushPullReply},
+		"a namesake that joins":   {"other", MsgPushPull},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := solo(t, Config{})
+			own := n.Local().Incarnation
+			claim := &Update{State: StateAlive, Name: "self", ID: rival.id, Addr: address(2), Incarnation: 1 << 63, From: "self"}
+			n.HandleStream(0, Packet{Addr: claim.Addr,
+				Message: Message{Type: rival.in, From: "self", Join: true, Members: []*Update{claim}}})
+			n.StreamRefused(0, claim.Addr)
+			require.Equal(t, own, n.Local().Incarnation)
+		})
+	}
+}
