@@ -250,7 +250,7 @@ func (s *queries) onAnswer(m Message) {
 		s.reply(m.From, Answer{LTime: a.LTime, Number: a.Number, Ack: a.Ack, Payload: slices.Clone(a.Payload)})
 	case valid && validAddr(origin) && m.Size() <= s.cfg.MaxResponse:
 		s.stats.AnswersRelayed++
-		s.net.emit(Packet{Addr: origin, Message: m})
+		s.net.emit(Packet{Addr: origin, Message: Message{Type: MsgAnswer, Target: m.Target, From: m.From, Answer: a}})
 	default:
 		s.stats.InvalidMessages++
 	}
