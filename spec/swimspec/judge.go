@@ -43,7 +43,9 @@ type work struct {
 	held      []Claim  // that the member has replaced, or has made of what it received
 	replaced  []belief // kept only if a rule is waived
 	forgotten []string // the rest of Step.Forgotten
-	metRival  bool     // in a claim of this step
+
+	metRival      bool // in a claim of this step
+	mayHaveOutbid bool // before a later claim of this step
 }
 
 // NewJudge returns the judge of a member whose first step is yet to come. That one must have Step.Started.
@@ -144,6 +146,9 @@ func (j *Judge) explainBeliefs() {
 			j.followRefutation(is)
 			j.change(is.Name, outbid, Args{Claim: &is.Claim})
 		}
+	}
+	if j.work.mayHaveOutbid { // as after the action outbid, whatever has followed it
+		s.health = -1
 	}
 }
 

@@ -82,9 +82,9 @@ func (j *Judge) receive(m *Message) {
 func (j *Judge) learn(c *Claim, quiet bool) {
 	s, b := &j.member, j.member.belief(c.Name)
 	if c.Name == s.own.Name {
-		if j.outbidFirst(); j.enabled(refute, Args{Claim: c}) {
+		if j.outbidBefore(c); j.enabled(refute, Args{Claim: c}) {
 			j.change(c.Name, refute, Args{Claim: c})
-		} else if s.isRival(c) {
+		} else if s.isRival(c) && !c.Void {
 			j.take(meetRival, Args{Claim: c})
 			j.work.metRival = true
 		}
@@ -111,18 +111,20 @@ func (j *Judge) learn(c *Claim, quiet bool) {
 	}
 }
 
-// outbidFirst follows a member that has outbid a rival, before the same message's next claim about it is judged. That
-// claim may be false of the former incarnation, and outdated by the new one.
-func (j *Judge) outbidFirst() {
-	if !j.work.metRival {
+// outbidBefore follows a member that has outbid a rival, before a later claim of the same message is judged. That claim
+// may be false of the former incarnation, and outdated by the new one.
+func (j *Judge) outbidBefore(c *Claim) {
+	s, beliefs := &j.member, j.work.step.Beliefs
+	i := slices.IndexFunc(beliefs, func(b Belief) bool { return b.Name == c.Name })
+	if i < 0 || !j.work.metRival {
 		return
 	}
-	s := &j.member
-	for _, is := range j.work.step.Beliefs {
-		if is.Incarnation = min(is.Incarnation, s.outbid); is.Name == s.own.Name && is.Incarnation > s.own.Incarnation {
-			j.change(is.Name, outbid, Args{Claim: &is.Claim})
-		}
+	own := beliefs[i].Claim
+	refuted := own.Incarnation > c.Incarnation && c.Incarnation >= s.outbid // outbidding alone would not rise so far
+	if own.Incarnation = min(own.Incarnation, s.outbid); !refuted && own.Incarnation > s.own.Incarnation {
+		j.change(own.Name, outbid, Args{Claim: &own})
 	}
+	j.work.mayHaveOutbid = true
 }
 
 func (j *Judge) merge(m *Message) {
