@@ -116,7 +116,7 @@ func (j *Judge) learn(c *Claim, quiet bool) {
 func (j *Judge) outbidBefore(c *Claim) {
 	s, beliefs := &j.member, j.work.step.Beliefs
 	i := slices.IndexFunc(beliefs, func(b Belief) bool { return b.Name == c.Name })
-	if i < 0 || !j.work.metRival {
+	if i < 0 || !j.work.metRival || beliefs[i].Incarnation <= s.own.Incarnation {
 		return
 	}
 	own := beliefs[i].Claim
@@ -140,7 +140,7 @@ func (j *Judge) merge(m *Message) {
 	for i := range m.List {
 		if c := &m.List[i]; merged {
 			j.learn(j.fromList(c), m.Type == PushPullReply && len(m.List) > longList)
-		} else if s.isRival(c) {
+		} else if s.isRival(c) && !c.Void {
 			j.take(meetRival, Args{Claim: c})
 		}
 	}
