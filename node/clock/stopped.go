@@ -19,14 +19,11 @@ type dateReading struct{ theirs, ours time.Duration }
 
 // Date is this node's wall clock, or the Date of another server if that is ahead. So servers agree on it although their
 // wall clocks differ, and a server that was stopped tells the right one as soon as it has heard another.
-func (c *Clock) Date(now, wall time.Duration) time.Duration { return max(wall, c.heardDate(now)) }
-
-// heardDate is the Date of other servers, or a little less; 0: it is not known.
-func (c *Clock) heardDate(now time.Duration) time.Duration {
+func (c *Clock) Date(now, wall time.Duration) time.Duration {
 	if c.date.theirs == 0 {
-		return 0
+		return wall
 	}
-	return c.date.theirs + (c.Elapsed(now)-c.date.ours)/MaxDrift*(MaxDrift-1)
+	return max(wall, c.date.theirs+c.Elapsed(now)-c.date.ours)
 }
 
 // LearnDate takes the Date of a server. If that has advanced much further than this node's clocks, Elapsed adds the
@@ -34,10 +31,10 @@ func (c *Clock) heardDate(now time.Duration) time.Duration {
 // under way seem older than they are.
 func (c *Clock) LearnDate(theirs, now time.Duration) {
 	passed := c.Elapsed(now) - c.date.ours
-	if theirs == 0 || theirs < c.heardDate(now) && passed < dateKeptFor {
+	gap := theirs - c.date.theirs - passed
+	if theirs == 0 || gap < -passed/MaxDrift && passed < dateKeptFor {
 		return
 	}
-	gap := theirs - c.date.theirs - passed
 	if c.date.theirs != 0 && gap > leastStop+min(passed/MaxDrift, MaxRoundTrip) {
 		c.skip(min(gap, mostStop))
 	}

@@ -54,3 +54,17 @@ func TestAWrongDateHidesNoLaterStop(t *testing.T) {
 	require.Zero(t, hear(&c, year, dateKeptFor))
 	require.Equal(t, time.Minute, hear(&c, year+time.Minute, dateKeptFor))
 }
+
+// Servers pass the date of another datacenter on to each other, and seldom hear from there.
+func TestADateThatIsPassedOnDoesNotFallBehind(t *testing.T) {
+	t.Parallel()
+	a, b, jumped := New(prng.New(1)), New(prng.New(2)), time.Duration(0)
+	for now := time.Duration(0); now < 10*time.Minute; now += time.Second {
+		jumped += hear(&a, b.Date(now, year+now), now)
+		hear(&b, a.Date(now, year+now), now)
+		if now%(30*time.Second) == 0 {
+			jumped += hear(&a, year+time.Minute+now, now)
+		}
+	}
+	require.Equal(t, time.Minute, jumped)
+}
