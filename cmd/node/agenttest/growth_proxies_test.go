@@ -3,6 +3,7 @@ package agenttest
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"strings"
 	"time"
@@ -15,8 +16,8 @@ import (
 	"concord/mesh/xds"
 )
 
-// proxySecret is that of the token of the proxy that is measured.
-const proxySecret = "11111111-2222-4333-8444-555555555555"
+// proxyReader is growthCase.follow with the secret of the proxy's token.
+type proxyReader = func(ctx context.Context, e *estate, secret string, see func(string)) error
 
 // The rules of that token. It may be any of the subjects, and reads every service.
 const (
@@ -60,12 +61,15 @@ func proxyCases() []growthCase {
 }
 
 // proxyCase gives a proxy a token of its own. The agent has the certificates already, because the CA's rate needs timers.
-func proxyCase(name, nodes string, follow func(context.Context, *estate, func(string)) error) growthCase {
+func proxyCase(name, nodes string, read proxyReader) growthCase {
+	// With a shared secret, the retry of an earlier proxy could resolve the token before the measurement, or not.
+	secret := fmt.Sprintf("%08x-2222-4333-8444-555555555555", crc32.ChecksumIEEE([]byte(name)))
+	follow := func(ctx context.Context, e *estate, see func(string)) error { return read(ctx, e, secret, see) }
 	c := growthCase{name: name, follow: follow, lingers: 2 * time.Second, rests: 50 * time.Millisecond,
 		tearDown: []string{"DELETE /v1/acl/token/$proxyToken", "DELETE /v1/acl/policy/$proxyPolicy"},
 		setUp: []namedRequest{
 			{"proxyPolicy", fmt.Sprintf(`PUT /v1/acl/policy {"Name":"proxy","Rules":%q}`, proxyRules+nodes)},
-			{"proxyToken", fmt.Sprintf(`PUT /v1/acl/token {"SecretID":%q,"Policies":[{"Name":"proxy"}]}`, proxySecret)}}}
+			{"proxyToken", fmt.Sprintf(`PUT /v1/acl/token {"SecretID":%q,"Policies":[{"Name":"proxy"}]}`, secret)}}}
 	for _, service := range []string{"front", "entry", "legacy", "door"} {
 		c.setUp = append(c.setUp, namedRequest{"", "GET /v1/agent/connect/ca/leaf/" + service})
 	}
@@ -76,9 +80,9 @@ func proxyCase(name, nodes string, follow func(context.Context, *estate, func(st
 func atAgent(kind, nodes, fields string) growthCase {
 	id := "proxy-" + strings.ReplaceAll(kind, " ", "-") // The agent would go on following the last proxy with that ID.
 	path := "/v1/agent/connect/state/" + id
-	c := proxyCase("GET "+path, nodes, func(ctx context.Context, e *estate, see func(string)) error {
+	c := proxyCase("GET "+path, nodes, func(ctx context.Context, e *estate, secret string, see func(string)) error {
 		for wait := ""; ; {
-			req, err := http.NewRequestWithContext(ctx, "GET", e.URL(path+"?token="+proxySecret+wait), nil)
+			req, err := http.NewRequestWithContext(ctx, "GET", e.URL(path+"?token="+secret+wait), nil)
 			if err != nil {
 				return err
 			}
@@ -98,10 +102,10 @@ func atAgent(kind, nodes, fields string) growthCase {
 }
 
 // overXDS follows some listeners, or all of them.
-func overXDS(node *core.Node, names ...string) func(context.Context, *estate, func(string)) error {
-	return func(ctx context.Context, e *estate, see func(string)) error {
+func overXDS(node *core.Node, names ...string) proxyReader {
+	return func(ctx context.Context, e *estate, secret string, see func(string)) error {
 		client := discovery.NewAggregatedDiscoveryServiceClient(e.GRPC())
-		stream, err := client.StreamAggregatedResources(metadata.AppendToOutgoingContext(ctx, "x-consul-token", proxySecret))
+		stream, err := client.StreamAggregatedResources(metadata.AppendToOutgoingContext(ctx, "x-consul-token", secret))
 		var last *discovery.DiscoveryResponse
 		for err == nil {
 			// Recv reports why a Send has failed.
