@@ -69,7 +69,11 @@ func (q *request) noteHidden() error {
 		return nil
 	}
 	rights, err := q.rights()
-	if err == nil && rights.NeedAll(acl.Service, acl.Read) != nil {
+	if err != nil {
+		q.call.Meta.NoteFailedRead() // as if the catalog had refused the token
+		return err
+	}
+	if rights.NeedAll(acl.Service, acl.Read) != nil {
 		_, err = q.call.Read(&catalog.ServicesQuery{})
 	}
 	if err == nil && !q.call.Meta.Filtered && rights.NeedAll(acl.Node, acl.Read) != nil {
