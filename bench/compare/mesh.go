@@ -42,13 +42,14 @@ func (t *trial) transparentProxies(ctx context.Context) error {
 	if err := t.registerMesh(ctx); err != nil {
 		return err
 	}
-	conn, err := grpc.NewClient(t.grpc, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
 	proxies := make([]*playedProxy, t.sized(t.work.size))
 	for i := range proxies {
+		// Each real proxy has a connection of its own, and a server bounds the streams of one connection.
+		conn, err := grpc.NewClient(t.grpc, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
 		if proxies[i], err = t.startProxy(ctx, conn, fmt.Sprint("pod-", i)); err != nil {
 			return err
 		}
