@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"concord/catalog"
@@ -22,44 +21,11 @@ type actor interface {
 	missed() string
 }
 
-// workloads make the actors of a datacenter. A new workload is a file of its own, and a line here.
-var workloads = [...]func(*World) []actor{clients, watchers, eventSenders, keyRotators, scenarios, lockClients,
-	ttlWriters, queryClients, permissionActors, tokenIssuers, authorityCreators, loginClients, changeReaders,
-	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters,
-	bulkWriters,
-	forwardedWriters, replicaCheckers, pastUsers, useRecorders, tokenHosts}
-
 // makeActors makes the actors of all datacenters.
 func (w *simulation) makeActors() {
-	all := workloads[:]
-	switch {
-	case w.run.Upgrade.From != "":
-		all = upgradeWorkloads
-	case w.run.Fleet.Size > 0:
-		all = fleetWorkloads
-	case w.run.Upkeep:
-		all = upkeepWorkloads
-	case w.run.Ailing:
-		all = ailingWorkloads
-	case w.run.Procedures:
-		all = procedureWorkloads
-	case w.run.Starts:
-		all = startWorkloads
-	case w.run.Locks:
-		all = lockWorkloads
-	case w.run.Restores:
-		all = restoreWorkloads
-	case len(w.run.Floods) > 0:
-		all = overloadWorkloads
-	case w.run.Turnover:
-		all = turnoverWorkloads
-	}
-	if w.run.Lists {
-		all = append(slices.Clip(all), listActors)
-	}
-	for _, workload := range all {
+	for _, workload := range w.suite.workloads {
 		for _, d := range w.worlds {
-			w.actors = append(w.actors, workload(d)...)
+			w.actors = append(w.actors, workload.make(d)...)
 		}
 	}
 }
@@ -121,7 +87,10 @@ func (w *simulation) paced(pause time.Duration) time.Duration {
 	if w.healed > 0 && w.Now() > w.healed+3*second {
 		return 4 * pause
 	}
-	return pause + max(0, w.quietUntil-w.Now()) + w.untilBusy(w.Now()+pause)
+	if w.suite.untilBusy != nil {
+		pause += w.suite.untilBusy(w.Now() + pause)
+	}
+	return pause + max(0, w.quietUntil-w.Now())
 }
 
 // askAny sends a request to any agent. If that is down, it is certain that nothing happened.
@@ -170,3 +139,7 @@ func (w *World) askedBy(number int) *World {
 }
 
 func pick[T any](r *prng.Rand, among ...T) T { return among[r.IntN(len(among))] }
+
+func procedure(p wire.Procedure) *wire.Request {
+	return &wire.Request{Procedure: p, Token: catalog.Fingerprint(managementSecret)}
+}

@@ -17,8 +17,10 @@ type bulkWriter struct {
 
 const bulkWriterCount = 4
 
-// bulkWriters are the workload of the phase with faults. A run in liveness mode starts its own.
-func bulkWriters(w *World) []actor {
+var bulkWriters = workload{"bulk", makeBulkWriters}
+
+// makeBulkWriters are the workload of the phase with faults. A run in liveness mode starts its own.
+func makeBulkWriters(w *World) []actor {
 	if w.Options.Liveness > 0 {
 		return nil
 	}
@@ -62,4 +64,9 @@ func (x *bulkWriter) next() {
 func (x *bulkWriter) overloads(leader *Host) bool {
 	o := &x.w.Options
 	return x.spare && o.Liveness > 0 && o.Network.Thin == 1 && x.w.net.IsThrottled(leader.index)
+}
+
+// writesBulk tells whether the run has bulk writers. Liveness mode has them beside any suite.
+func (o Options) writesBulk() bool {
+	return o.Bulk > 0 && (o.mainSuite().takes("bulk") || o.hasLivenessMode())
 }

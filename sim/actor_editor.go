@@ -9,8 +9,8 @@ import (
 	"concord/wire"
 )
 
-// editor writes records of all kinds, and expects nothing: check_spare.go judges each entry, and check_upkeep.go what
-// has to follow. It has few names, so that its writes replace, rename and delete each other's records.
+// editor writes records of all kinds, and expects nothing: check_spare.go judges each entry, and a suite what has
+// to follow. It has few names, so that its writes replace, rename and delete each other's records.
 type editor struct {
 	loop
 	count int

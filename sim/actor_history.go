@@ -33,7 +33,9 @@ type lastRead struct {
 // service is the prefix of the service's instances in a history.
 const service = "web/"
 
-func clients(w *World) (all []actor) {
+var clients = workload{"clients", makeClients}
+
+func makeClients(w *World) (all []actor) {
 	for i := range w.Options.Clients {
 		id := w.Options.firstClient + i
 		all = append(all, &client{w: w, at: w.askedBy(i), id: id, rng: w.rng.Fork("client-" + strconv.Itoa(id)),

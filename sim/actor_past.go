@@ -18,8 +18,10 @@ const pastPrefix = "past/"
 // largeValue makes a tree too large for the smallest history.
 const largeValue = 9000
 
-// pastUsers are an operator who turns the history on and uses it, and a reader of the past.
-func pastUsers(w *World) []actor {
+var pastUsers = workload{"history", makePastUsers}
+
+// makePastUsers are an operator who turns the history on and uses it, and a reader of the past.
+func makePastUsers(w *World) []actor {
 	if !w.Options.History {
 		return nil
 	}

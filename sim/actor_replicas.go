@@ -21,7 +21,15 @@ type replicaChecker struct {
 }
 
 func replicaCheckers(w *World) []actor {
-	if w != w.worlds[0] || w.other() == nil && !w.Options.Upkeep {
+	if w.other() == nil {
+		return nil
+	}
+	return replicaWriters(w)
+}
+
+// replicaWriters also run without a secondary datacenter, for the records that they write.
+func replicaWriters(w *World) []actor {
+	if w != w.worlds[0] {
 		return nil
 	}
 	x := &replicaChecker{}
@@ -30,7 +38,7 @@ func replicaCheckers(w *World) []actor {
 }
 
 func (x *replicaChecker) next() {
-	if x.w.Options.Restores && !x.w.nemesis.over {
+	if x.w.common.undoesWrites && !x.w.nemesis.over {
 		x.w.askAny(x.rng, commandBy(managementSecret, x.command()), func(*wire.Response) { x.later() })
 	}
 }

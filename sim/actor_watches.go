@@ -30,7 +30,9 @@ type watcher struct {
 // watchFor is how long a watcher waits for a change: longer than a run may take to converge.
 const watchFor = 10 * time.Minute
 
-func watchers(w *World) (all []actor) {
+var watchers = workload{"watchers", makeWatchers}
+
+func makeWatchers(w *World) (all []actor) {
 	queries := []catalog.Query{&catalog.KVGetQuery{Key: "k0"}, &catalog.KVListQuery{Prefix: "k"},
 		&catalog.HealthServiceQuery{Service: "web"}}
 	for id := range w.Options.Watchers {
@@ -61,7 +63,7 @@ func (x *watcher) ask() {
 
 func (x *watcher) answered(asked time.Duration, min uint64, resp *wire.Response) {
 	if resp.Code != wire.OK {
-		if x.host = nil; x.w.Options.Restores {
+		if x.host = nil; x.w.common.undoesWrites {
 			x.index = 0 // as package client does: the next agent may be of another cluster
 		}
 		x.w.After(x.rng.Duration(20*ms, 200*ms), "watcher", -1, x.ask)

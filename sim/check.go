@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -44,9 +45,7 @@ type checkers struct {
 	stranger     invariants.Stranger
 	replay       invariants.Replay
 	commits      invariants.Commits
-	wholeLists   map[listResult]bool
 	events       invariants.Events
-	foreign      invariants.Foreign
 	identity     invariants.Identity
 	names        invariants.Names
 	locks        invariants.Locks
@@ -85,7 +84,9 @@ func (c *checkers) verify(name string, err error) {
 
 func (c *checkers) elected(h *Host, st raft.Status) {
 	c.w.Note("elected", uint64(h.index), st.Term)
-	c.w.upgrade.elected(h, st.Term)
+	for _, see := range c.w.hooks.onElected {
+		see(h, st.Term)
+	}
 	h.inherited, c.newestTerm = st.CommitIndex, max(c.newestTerm, st.Term)
 	c.verify("election safety", c.election.Elected(st.ID, st.Term))
 	m := &h.disk.issued
@@ -127,6 +128,9 @@ func (c *checkers) persisting(h *Host, t *node.PersistTask) {
 	}
 	if len(t.Entries) > 0 {
 		c.writing(h, t.Entries)
+	}
+	for _, see := range c.w.hooks.onPersist {
+		see(t.Entries)
 	}
 }
 
@@ -171,7 +175,9 @@ func (c *checkers) committed(h *Host, entries []raft.Entry) {
 		c.commits.Add(entries[i].Index, c.w.Now())
 		c.committedOne(h, &entries[i])
 		c.follows(&entries[i])
-		c.w.upgrade.committed(&entries[i])
+		for _, see := range c.w.hooks.onEntry {
+			see(&entries[i])
+		}
 	}
 	if last := entries[len(entries)-1]; h.role.role == raft.Leader {
 		st, _ := h.node.RaftStatus()
@@ -207,15 +213,13 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 		cmd = g.Command
 		c.w.cover(committed(cmd))
 	}
-	if c.w.foreign != nil {
-		c.w.foreign.committed(e.Index, cmd)
+	for _, see := range c.w.hooks.onCommit {
+		see(e.Index, cmd)
 	}
 	if d, ok := cmd.(*catalog.Deregister); ok {
 		c.deregisters(d)
 	}
 	c.checkOnce(cmd, data, e.Index)
-	c.w.bulletin.committed(e.Index, cmd)
-	c.w.fleet.committed(cmd)
 	if v, ok := writtenValue(cmd); ok {
 		c.placed[v] = e.Index
 		c.verify("datacenter", c.datacenter.Written(c.w.Datacenter, c.w.datacenterOf(v)))
@@ -341,9 +345,5 @@ func (c *checkers) beliefs() {
 	c.findSilentHolders()
 	c.checkCatalog()
 	c.wanBeliefs()
-	pause := 500 * ms
-	if c.w.fleet != nil { // a look costs the square of the members
-		pause = 10 * second
-	}
-	c.w.After(pause, "beliefs", -1, c.beliefs)
+	c.w.After(cmp.Or(c.w.common.beliefsEvery, 500*ms), "beliefs", -1, c.beliefs)
 }

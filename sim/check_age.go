@@ -14,8 +14,8 @@ const ageSlack = 500 * ms
 // Like the judges, the check would end an unjudged run before a workload can show the harm of a bug.
 func (w *World) checksAges() bool {
 	o := &w.Options
-	return (!o.Unjudged || o.Ailing || o.hasFault("lone-survivor")) && !o.Clusters && o.RaftWithout == 0 &&
-		o.Faults.DriftPercent == 0 && w.checks.clocksFaulty == 0 && !w.clocksWrongSince(0)
+	return (!o.Unjudged || w.common.keepsAges || o.hasFault("lone-survivor")) && !w.common.forksLog &&
+		o.RaftWithout == 0 && o.Faults.DriftPercent == 0 && w.checks.clocksFaulty == 0 && !w.clocksWrongSince(0)
 }
 
 // checkAge sees a response from the state of a datacenter, whose LastContact was measured at a time or later.

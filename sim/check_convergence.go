@@ -28,8 +28,8 @@ func (w *World) converge() {
 		}
 		if stuck == "" {
 			stuck = w.missed()
-			if stuck != "" && w.Now() >= end && w.foreign != nil {
-				end = max(end, w.healed+w.Options.Settle+w.foreign.grace())
+			if stuck != "" && w.Now() >= end && w.hooks.grace != nil {
+				end = max(end, w.healed+w.Options.Settle+w.hooks.grace())
 			}
 		}
 		if stuck == "" {
@@ -74,7 +74,7 @@ func (w *World) stuck() string {
 			return s
 		}
 	}
-	if w.Options.Ailing || w.fleet != nil { // their agents send no coordinates
+	if leader.started.Coordinates.Interval == longest { // the agents send no coordinates
 		return ""
 	}
 	return w.coordinatesStuck()

@@ -74,7 +74,7 @@ func (c *checkers) removes(before, after raft.Configuration) {
 		if _, stays := after.Server(s.ID); stays || h == nil || h.state != hostUp || h.leaving || c.w.Now()-h.born < 5*time.Second {
 			continue // it left, was replaced, or has only just come back
 		}
-		if !c.w.ailment.removes(h) {
+		if !h.expelled {
 			c.verify("identity", c.identity.Removed(s.ID, h.name, c.w.Now()))
 		}
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 )
 
@@ -24,38 +25,20 @@ type promise struct {
 	text string
 }
 
-// promises has every name that a run can fail with. Package invariants explains most of them.
+// promises has the names with which the engine's checks and the shared workloads fail a run. Package invariants
+// explains most of them.
 var promises = map[string]promise{
 	"agent": {Correctness, "An agent takes every valid registration of a service of its own."},
-	"anti-entropy": {Liveness, "The catalog soon has an agent's node, services and checks as the agent has them, " +
-		"whatever others have changed."},
 	"autopilot": {Correctness, "Autopilot removes a server only if cleanup is on, and a voter only if fewer than half " +
 		"are dead and min_quorum remain."},
-	"catch-up": {Liveness, "A server that is behind catches up and becomes a voter, also after failed attempts."},
 	"check-and-set": {Correctness, "A conditional write succeeds only if its record has the expected index, " +
 		"and is then not refused as stale."},
-	"duties":     {Liveness, "A leader soon completes each of its duties, also if its reads and writes have failed."},
-	"expiry":     {Liveness, "Whatever has a TTL expires in a bounded time, also if the first attempt is refused."},
-	"fleet load": {Liveness, "Before an outage, the servers are as busy as the run claims, and carry their fleet."},
-	"fleet recovery": {Liveness, "A load that the servers carried before an outage, they carry after it: commits are " +
-		"back at their rate within a minute, and watchers are current within three."},
-	"fresh reads": {Liveness, "An agent that reaches a healthy quorum shows each commit to all its readers within " +
-		"10 seconds, whatever one server suffers. So does a secondary datacenter."},
 	"true age": {Correctness, "A stale read, answered or waiting, lacks no commit that is older than its reported age."},
-	"failure tolerance": {Correctness, "From 10 seconds after a fault, the cluster commits without any servers " +
-		"that autopilot says it can spare."},
 	"query results": {Correctness, "A changed result of any query has a greater index, wakes its watchers, " +
 		"and replaces the cached one. A command that fails changes none."},
 	"restore": {Correctness, "A restore brings back the records that were saved, with their indexes, and no others."},
 	"node metadata": {Correctness, "A leader that updates the health of a known node leaves its metadata and addresses " +
 		"as they are."},
-	"bounded queues": {Liveness, "However much clients ask for, a server holds a bounded amount of commands " +
-		"that wait to be proposed or applied."},
-	"bystander": {Liveness, "Beside any flood, a modest client gets no error, waits for a bounded time, " +
-		"and keeps its session."},
-	"goodput":        {Liveness, "An overloaded leader mostly works on writes that succeed, and starves no client."},
-	"stable members": {Liveness, "Load alone makes no member suspect another."},
-	"cluster":        {Correctness, "No agent is a member of another cluster's pool, or writes to another cluster."},
 	"fencing": {Correctness, "A server that a recovery replaced stops for good when it meets the successor, unless " +
 		"it has a leader. It keeps its data, and deposes nobody. No other server stops. " +
 		"Two clusters of one origin report each other."},
@@ -68,21 +51,13 @@ counts none by itself (Raft, section 5.4.2).`},
 	"coordinates":           {Correctness, "A network coordinate is always valid, belongs to a known node, and moves no farther at once than a sample may move it."},
 	"core":                  {Crash, "No assertion in the code of a node fails."},
 	"datacenter":            {Correctness, "What is asked of one datacenter is done there and nowhere else, and each pool has the members that belong in it."},
-	"denied tokens":         {Liveness, "An agent with no token left for a failing instance reports its own as denied."},
-	"failing instances": {Liveness, "An instance that is critical at its agent soon leaves healthy responses, " +
-		"if the agent has any token that may mark or remove it."},
-	"specification":  {Correctness, "Each step of Raft and SWIM is one that the specification allows."},
-	"revoked tokens": {Correctness, "A service that was registered with a revoked token never reaches the catalog."},
-	"valid tokens": {Liveness,
-		"A change at an agent soon reaches the catalog if its own token is valid, whatever happens to other tokens."},
+	"specification":         {Correctness, "Each step of Raft and SWIM is one that the specification allows."},
 	"departure": {Correctness,
 		"The servers never take an agent for failed that left, also if most others had just died."},
 	"durability":      {Correctness, "An acknowledged write is on the disks of a quorum."},
 	"election safety": {Correctness, "At most one leader is elected in a term (Raft, section 5.2)."},
 	"events":          {Correctness, "A user event reaches each agent at most once, only if it was fired, and none that began after it."},
 	"exactly once":    {Correctness, "No write is applied twice, and a repetition gets the first result."},
-	"foreign agents": {Correctness,
-		"The services of Consul's agents stay while these run, also if servers do not hear their pool."},
 	"history": {Correctness, "A read of keys at an earlier index shows what they were then, and a revert brings that " +
 		"back. Only what the settings let go is missing. All servers have the same records, " +
 		"within MaxBytes unless damage postpones their expiry."},
@@ -92,7 +67,6 @@ counts none by itself (Raft, section 5.4.2).`},
 	"keys with TTL":       {Correctness, "A key with a TTL is there until its time is over, and not for much longer."},
 	"lease":               {Correctness, "No leader is elected while another one holds a lease, unless a clock is faulty."},
 	"late writes":         {Correctness, "A write that its client gave up does not come after the next one."},
-	"procedures":          {Correctness, "A procedure that writes takes effect at most once, and not if it is refused."},
 	"leader append-only":  {Correctness, "A leader never overwrites or deletes entries of its log (Raft, section 5.3)."},
 	"leader completeness": {Correctness, "A committed entry is in the logs of the leaders of all later terms (Raft, section 5.4)."},
 	"linearizability": {Correctness, `There is an order of the operations, each at one moment between its call and its answer, in which a single copy
@@ -125,27 +99,20 @@ of the data would have given the same answers. Without one, a client read old da
 	"storage":              {Crash, "No store fails unless its disk does."},
 	"stranger":             {Correctness, "Nothing that a sender without the key says is believed by a member of an encrypted pool."},
 	"told":                 {Correctness, "What a server tells others of itself, its votes and entries, is on its disk (Raft, figure 2)."},
-	"upgrade": {Correctness, "Only an operator's finish ends the rollback, and its response says whether it has. " +
-		"Each server of the configuration, up or down, can read the log."},
-	"healthy needs evidence": {Liveness, "After a start, an instance that is dead or hangs is not served as healthy " +
-		"beyond the usual time of detection."},
-	"drained stays out": {Correctness, "No start makes an instance healthy for a moment " +
-		"while its node is drained or fails a check."},
-	"starts leave no gap": {Correctness, "An instance that works stays healthy " +
-		"through a quick restart of the whole cluster."},
-	"live is healthy":  {Liveness, "A running agent is soon healthy in the catalog, whoever had its name, address or ID."},
-	"dead is critical": {Liveness, "No node stays healthy in the catalog without a running machine."},
-	"steady health":    {Correctness, "No other member changes the serfHealth of a running agent."},
-	"no twin, no stop": {Correctness, "An agent stops only if another running one has its ID or its name."},
-	"events arrive":    {Liveness, "A user event reaches each agent of the pool, whatever their clocks do."},
-	"upgrade progress": {Liveness, "A healed cluster accepts all that its former release could do. " +
-		"Once all servers are upgraded, the finish succeeds, and every feature is accepted."},
-	"upgrade status": {Correctness, "The leader's status promises no rollback that the log has ended, " +
-		"and a follower's denies none that is possible."},
-	"votes":    {Correctness, "A server votes for one candidate in a term, and its term never falls (Raft, figure 2)."},
-	"watch":    {Correctness, "A blocking query is answered when there is news, misses none, and its index never goes back."},
-	"wire":     {Correctness, "What a node sends can be decoded."},
-	"workload": {Correctness, "A valid operation of a client is not refused."},
+	"live is healthy":      {Liveness, "A running agent is soon healthy in the catalog, whoever had its name, address or ID."},
+	"votes":                {Correctness, "A server votes for one candidate in a term, and its term never falls (Raft, figure 2)."},
+	"watch":                {Correctness, "A blocking query is answered when there is news, misses none, and its index never goes back."},
+	"wire":                 {Correctness, "What a node sends can be decoded."},
+	"workload":             {Correctness, "A valid operation of a client is not refused."},
+}
+
+// allPromises has every name that a run can fail with.
+func allPromises() map[string]promise {
+	all := maps.Clone(promises)
+	for _, s := range suites {
+		maps.Copy(all, s.promises)
+	}
+	return all
 }
 
 // Failure is a property that did not hold.
@@ -157,7 +124,7 @@ type Failure struct {
 	cause     error
 }
 
-// fail ends the run, unless the variant waives the promise. name is one of promises.
+// fail ends the run, unless the variant waives the promise. name is one of allPromises.
 func (w *simulation) fail(name, format string, args ...any) {
 	if w.failure == nil && !w.waives(name) {
 		err := fmt.Errorf(format, args...)
@@ -177,7 +144,7 @@ func (f *Failure) Error() string {
 func (f *Failure) Unwrap() error { return f.cause }
 
 // Kind tells what sort of failure it is.
-func (f *Failure) Kind() Kind { return promises[f.Invariant].kind }
+func (f *Failure) Kind() Kind { return allPromises()[f.Invariant].kind }
 
 // Promise says in a sentence what did not hold.
-func (f *Failure) Promise() string { return promises[f.Invariant].text }
+func (f *Failure) Promise() string { return allPromises()[f.Invariant].text }

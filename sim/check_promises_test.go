@@ -22,10 +22,10 @@ func TestEveryFailureHasAPromise(t *testing.T) {
 		require.NoError(t, err)
 		for _, m := range named.FindAllStringSubmatch(string(source), -1) {
 			used[m[1]] = true
-			require.Contains(t, promises, m[1], file)
+			require.Contains(t, allPromises(), m[1], file)
 		}
 	}
-	for name := range promises {
+	for name := range allPromises() {
 		require.True(t, used[name], "nothing checks %q", name)
 	}
 }

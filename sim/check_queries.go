@@ -7,16 +7,25 @@ import (
 	"concord/internal/prng"
 )
 
-// sampledQueries is how many queries a run without Options.Upkeep checks. All of them would double its time.
+// queryChoice says which queries a run evaluates after each entry.
+type queryChoice uint8
+
+const (
+	someQueries queryChoice = iota // all of them would double its time
+	everyQuery                     // in the primary datacenter
+	noQueries                      // its lists are long
+)
+
+// sampledQueries is the number of someQueries.
 const sampledQueries = 4
 
 // checkedQueries are those that a datacenter evaluates after each entry.
 func (w *World) checkedQueries() (some []catalog.Query) {
 	all := allQueries()
-	if w.Options.Upkeep && w == w.worlds[0] {
+	if w.common.queries == everyQuery && w == w.worlds[0] {
 		return all
 	}
-	if len(w.Options.Floods) > 0 || w.Options.Bulk > 0 || w.Options.Fleet.Size > 0 { // their lists are long
+	if w.common.queries == noQueries || w.run.writesBulk() {
 		return nil
 	}
 	r := prng.New(w.Options.Seed).Fork("queries/" + w.Options.Preset)

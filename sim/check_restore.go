@@ -73,14 +73,11 @@ func valuesIn(a *machinetest.Archive) map[string]string {
 	return values
 }
 
-// rebuilt forgets what the checkers know of the cluster. They keep the lists that its servers have sent, because a response
-// may still be on its way to another datacenter. Each list names its cluster.
+// rebuilt forgets what the checkers know of the cluster.
 func (w *World) rebuilt() {
 	w.past.clusters = append(w.past.clusters, formerCluster{w.Now(), w.past.epochs, w.checks.placed})
 	w.past.epochs = nil
-	sent := w.checks.wholeLists
 	w.checks = newCheckers(w)
-	w.checks.wholeLists = sent
 }
 
 // rebuiltSince tells whether a request of that time may have been answered by another cluster than the present one.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	"concord/catalog"
 	"concord/node/machine"
@@ -21,8 +20,6 @@ type spare struct {
 	results []invariants.Results
 	inputs  []keyRanges     // of each result
 	watches catalog.Watches // by the place in results
-	// startedACLs and wroteInitialEntry are the last terms whose leaders have done so.
-	startedACLs, wroteInitialEntry uint64
 }
 
 func newSpare(queries []catalog.Query) *spare {
@@ -43,10 +40,10 @@ func (s *spare) read(q catalog.Query) any { return readNow[any](s.machine, q) }
 
 // follows gives the spare an entry that some server is about to apply.
 func (c *checkers) follows(e *raft.Entry) {
-	s, o := c.spare, &c.w.Options
+	s, o, common := c.spare, &c.w.Options, &c.w.common
 	// Like the judges of the protocols, these checks would end a run before a workload can show the harm of a bug.
-	judged := !o.Unjudged || o.Upkeep || o.Locks
-	if o.Clusters || !judged && !o.History && !o.Turnover && !o.Starts || e.Index != s.machine.Index()+1 {
+	judged := !o.Unjudged || common.keepsEntryChecks
+	if common.forksLog || !judged && !o.History && !common.keepsSpare || e.Index != s.machine.Index()+1 {
 		return
 	}
 	_, data := wire.CutOrigin(e.Data)
@@ -55,7 +52,8 @@ func (c *checkers) follows(e *raft.Entry) {
 		cmd = g.Command
 	}
 	conditions := invariants.Reader(s.read).Conditions(cmd)
-	unindexed, checkNode := c.replacesGatewayBeforeFinish(cmd), c.expectSameNode(cmd)
+	unindexed := c.w.hooks.keepsMeshIndex != nil && c.w.hooks.keepsMeshIndex(cmd)
+	checkNode := c.expectSameNode(cmd)
 	s.disk.read, s.disk.written = s.disk.read[:0], s.disk.written[:0]
 	out, err := s.machine.Apply([]raft.Entry{*e})
 	if c.verify("storage", err); err != nil || e.Type != raft.EntryCommand || wire.IsLevels(e.Data) {
@@ -64,7 +62,9 @@ func (c *checkers) follows(e *raft.Entry) {
 	if o.History {
 		c.addPast(e, &out)
 	}
-	c.checkInstances()
+	for _, see := range c.w.hooks.onSpareApplied {
+		see(e.Term, cmd)
+	}
 	if !judged {
 		return
 	}
@@ -75,29 +75,12 @@ func (c *checkers) follows(e *raft.Entry) {
 	}
 	if out.Restored {
 		c.restored(c.w.past.restoreOf(data).archive)
-	} else if o.Restores && slices.Contains(out.Topics, catalog.Topic{Kind: catalog.TopicLocks}) {
+	} else if common.undoesWrites && slices.Contains(out.Topics, catalog.Topic{Kind: catalog.TopicLocks}) {
 		c.verify("locks", c.holders.Applied(s.read, cmd, c.w.Now()))
 	}
 	if err := c.compareResults(&out, unindexed); err != nil {
 		c.verify("query results", fmt.Errorf("%w\nafter entry %d: %s", err, e.Index, invariants.Brief(cmd)))
 	}
-	s.noteInitialWrite(e.Term, cmd)
-}
-
-// replacesGatewayBeforeFinish tells whether a command is about to give a gateway's ID to an instance of another kind,
-// while servers must still store what concord.4 stores. The upgrade guide says that the mesh's lists then keep their
-// index. Only the committed log tells, because a request to finish may have been lost.
-func (c *checkers) replacesGatewayBeforeFinish(cmd catalog.Command) bool {
-	r, _ := cmd.(*catalog.Register)
-	if u := c.w.upgrade; u == nil || u.Stored() >= catalog.SinceReplacements || r == nil || r.Service == nil {
-		return false
-	}
-	node := readNow[*catalog.NodeServices](c.spare.machine, &catalog.NodeServicesQuery{Node: r.Node})
-	if node == nil {
-		return false
-	}
-	old := node.Services[r.Service.ID]
-	return old != nil && strings.HasSuffix(old.Kind, "-gateway") && old.Kind != r.Service.Kind
 }
 
 func isOfMesh(q catalog.Query) bool {

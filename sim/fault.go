@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"concord/internal/prng"
@@ -67,7 +68,7 @@ var faultKinds = []faultKind{
 
 // start begins the faults.
 func (n *nemesis) start() {
-	began := n.w.Now()
+	began, possible := n.w.Now(), namesOf(faultKindsWith(n.w.run.activeSuites()))
 	for _, f := range schedule(n.w.Options, n.w.rng) {
 		k := kindOf(f.Kind)
 		if k == nil {
@@ -75,6 +76,9 @@ func (n *nemesis) start() {
 			return
 		}
 		n.w.At(began+f.At, f.Kind, -1, func() {
+			if !slices.Contains(possible, f.Kind) { // a preset or a recorded run may have kept it
+				return
+			}
 			if did := k.make(n.hit(f), n.w.rng.Fork(f.label())); did != "" {
 				n.w.cover("fault: " + f.Kind)
 				n.w.note("%s: %s", f.label(), did)

@@ -32,7 +32,10 @@ func settingCleanup(on bool, dispensable int) func(*nemesis, *prng.Rand) string 
 	}
 }
 
-// longCrash stops a follower for so long that the leader has to act. It suspends no deadline of check_upkeep.go.
+const longCrashTime = 21 * second
+
+// longCrash stops a follower for so long that the leader has to act. It does not count as a lasting fault, so it
+// suspends no deadline.
 func (n *nemesis) longCrash(r *prng.Rand) string {
 	var followers []*Host
 	for _, h := range n.w.hosts[:n.w.Options.Servers] {
@@ -45,6 +48,6 @@ func (n *nemesis) longCrash(r *prng.Rand) string {
 	}
 	h := pick(r, followers...)
 	h.crash("crashed for long")
-	n.w.After(roundTime-busyTime, "heal", -1, h.restart)
+	n.w.After(longCrashTime, "heal", -1, h.restart)
 	return h.name
 }

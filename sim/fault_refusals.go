@@ -38,12 +38,6 @@ func refusing(what refusal) func(*nemesis, *prng.Rand) string {
 	}
 }
 
-// refuseFirstWrites hits what only the first leader of a cluster writes, which is before all other faults.
-func (w *World) refuseFirstWrites() {
-	w.refusals[refusedWrite] = func() bool { return true }
-	w.At(faultsBegin/2, "heal", -1, func() { delete(w.refusals, refusedWrite) })
-}
-
 // refuses tells whether some work fails now.
 func (w *simulation) refuses(what refusal) bool {
 	if fails := w.refusals[what]; fails == nil || !fails() {

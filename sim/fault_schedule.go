@@ -51,12 +51,29 @@ func schedule(o Options, rng *prng.Rand) []Fault {
 // faultsToMake is the schedule of the run.
 func (o Options) faultsToMake() []Fault { return schedule(o, prng.New(o.Seed)) }
 
-func allFaultKinds() []faultKind {
-	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
-		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds,
-		turnoverFaultKinds, wallFaultKinds, startFaultKinds,
-		refusalFaultKinds, ailmentKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds, outageKinds,
+// commonFaultKinds need no suite.
+func commonFaultKinds() []faultKind {
+	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, usurperFaultKinds, lateFaultKinds,
+		refusalFaultKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds,
 		[]faultKind{oldResponses, unansweredOutage})
+}
+
+// faultKindsWith lists the common kinds, and the kinds of some suites.
+func faultKindsWith(some []*suite) []faultKind {
+	all := commonFaultKinds()
+	for _, s := range some {
+		all = append(all, s.faults...)
+	}
+	return all
+}
+
+func allFaultKinds() []faultKind { return faultKindsWith(suites) }
+
+func namesOf(kinds []faultKind) (names []string) {
+	for _, k := range kinds {
+		names = append(names, k.name)
+	}
+	return names
 }
 
 func kindOf(name string) *faultKind {
@@ -78,4 +95,11 @@ func (r *Report) Missed() (kinds []string) {
 		}
 	}
 	return kinds
+}
+
+// hasFault tells whether the options ask for one of these kinds.
+func (o Options) hasFault(kinds ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool {
+		return o.Faults.Every[kind] > 0 || slices.ContainsFunc(o.Schedule, func(f Fault) bool { return f.Kind == kind })
+	})
 }

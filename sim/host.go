@@ -75,12 +75,17 @@ type Host struct {
 	services   map[string]local.ServiceDefinition // on its disk
 	configured []local.ServiceDefinition          // in its configuration, as are tokens
 	tokens     local.Tokens
-	apps       *appHost          // nil: its checks have no runners
 	ends       map[string]func() // of the spans under way
 
-	predecessor *Host // the machine that it has replaced, if both ran for a while
-
-	smallWrites, largeWrites writeBudget // for floods and bystanders
+	// A suite may change these settings. Each zero value means an ordinary host.
+	checks         map[string]local.CheckDefinition   // on its disk; nil: the disk keeps no checks
+	runs           release                            // of this life
+	crowd          *crowd                             // for which the client agents of this server stand
+	workerTime     func(*node.ReadTask) time.Duration // is added to a read; nil: reads need no worker
+	stragglesUntil time.Duration                      // its applier is slow until then
+	withholdsUntil time.Duration                      // only its datacenter's servers get its responses before
+	expelled       bool                               // an operator has asked for its removal while it runs
+	stale          *staleServer                       // a recovery has replaced it
 
 	loop    *eventLoop    // nil: inputs take no time
 	work    work          // of all its lives
@@ -163,12 +168,6 @@ func (h *Host) config() node.Config {
 	var err error
 	c.Affiliation, err = identity.Parse(h.disk.files[node.SavedCluster])
 	h.w.checks.verify("recovery", err)
-	if o.Clusters {
-		c.RetryJoin = []string{"servers"}
-	}
-	if two := h.w.clusters; two != nil && two.expect[h] > 0 && c.Affiliation.Pool != "" {
-		c.Expect = two.expect[h]
-	}
 	h.encrypt(&c)
 	c.ACL = node.ACLConfig{Enabled: o.ACLs, Open: true, InitialManagement: managementSecret, Primary: h.w.worlds[0].Datacenter,
 		CopyTokens: true}
@@ -176,23 +175,15 @@ func (h *Host) config() node.Config {
 		c.ACL.CopyTokens, c.ACL.GuestTTL = false, 4*second
 	}
 	c.Agent.Tokens = h.tokens
-	if o.Starts { // by this the leader tells the nodes of agents, which it probes
-		c.Meta = map[string]string{"consul-version": c.Build}
-	}
 	c.FaultPoints = h.faultPoint
 	c.SinceFormerStart = longest // no cluster here is put back to older disks, so copies of lists may outlast any restarts
 	c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
-	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not
+	// Frequent updates would move an agent away from a bad server, and hide that its clients do not.
+	if o.hasLivenessMode() {
 		c.Coordinates = node.CoordinateConfig{Interval: 40 * time.Second}
 	}
-	if o.Ailing { // with any updates, no cluster would be idle
-		c.Coordinates = node.CoordinateConfig{Interval: longest}
-	}
-	if o.Upkeep {
-		h.configureUpkeep(&c)
-	}
-	if h.w.fleet != nil {
-		h.configureFleet(&c)
+	if configure := h.w.suite.configure; configure != nil {
+		configure(h, &c)
 	}
 	if o.RaftMultiplier > 0 {
 		c.Raft, c.RequestTimeout = node.RaftTiming(o.RaftMultiplier), node.DefaultRPCTimeout
@@ -238,9 +229,6 @@ func (h *Host) boot() error {
 	}
 	h.epoch++
 	h.endSpan("down")
-	if h.w.foreign != nil {
-		h.w.foreign.boots(h)
-	}
 	h.born = h.w.Now()
 	h.state, h.wake, h.busy, h.leaving, h.replayed = hostUp, never, 0, false, false
 	h.clock = virtual.Clock{} // it starts at 0
@@ -248,7 +236,11 @@ func (h *Host) boot() error {
 	h.wall, h.mail.reads = virtual.NewClock(), 0
 	h.waiting = map[uint64]func(*wire.Response){}
 	h.role, h.view = roleView{}, node.ReadView{}
-	h.points, h.loop, h.workers = newFaultPoints(h), newEventLoop(h), newReadWorkers()
+	h.points = newFaultPoints(h)
+	for _, see := range h.w.hooks.beforeBoot {
+		see(h)
+	}
+	h.loop, h.workers = newEventLoop(h), newReadWorkers()
 	cfg, err := h.variedConfig()
 	if err != nil {
 		return err
@@ -271,8 +263,8 @@ func (h *Host) boot() error {
 		h.w.cover("a server goes on to receive a snapshot after a restart")
 	}
 	h.restoreServices()
-	if h.w.clusters != nil {
-		h.w.clusters.boots(h)
+	for _, see := range h.w.hooks.afterBoot {
+		see(h)
 	}
 	h.input(n.Rejoin)
 	var seeds []netip.AddrPort
@@ -342,7 +334,9 @@ func (h *Host) crash(why string) {
 func (h *Host) Stop(why error) {
 	epoch := h.epoch
 	ending := time.Duration(0)
-	h.w.checks.stops(h, why)
+	for _, see := range h.w.hooks.onStop {
+		see(h, why)
+	}
 	if h.checkFenced(why) { // a real one takes no more input, and finishes writing its files
 		h.pause()
 		ending = 2 * h.w.faults.FsyncTime

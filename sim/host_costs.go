@@ -3,13 +3,32 @@ package sim
 import (
 	"time"
 
-	"concord/node"
 	"concord/raft"
 	"concord/transport"
 	"concord/wire"
 )
 
-// What the servers of a fleet spend on their work, before it is scaled. DESIGN.md has the measurement.
+// crowd makes each simulated client agent stand for many. A server then spends as much on its work as on theirs.
+type crowd struct {
+	agents, simulated int
+	charged           bool // until then, the work takes no time
+}
+
+// share is a bound of the product for the simulated agents alone.
+func (s *crowd) share(bound int) int { return max(1, bound*s.simulated/s.agents) }
+
+// What a server spends on its work, before it is scaled. `go run ./bench/compare costs` has measured these microseconds,
+// with at most 3,000 instances:
+//
+//	work                     loop    process   charged to the loop
+//	a probe                  14      42–44     14
+//	a refusal                11–17   45–59     17, as for each request that arrives
+//	a read                   5–12    60–88     10 more for each result
+//	a write, at the leader   23–42   194–228   30 more
+//	a write, at a follower   2–4     120–145   30
+//
+// The applier took 49 to 70 µs for a write. The model's servers have four cores, so the loop is charged its own time or a
+// quarter of the process's, whichever is more.
 const (
 	µs = time.Microsecond
 	// probeCost and requestCost are due for each that arrives. That covers its refusal, or its relaying.
@@ -28,13 +47,12 @@ type work struct {
 	requests, probes int
 }
 
-// scaled is what the host spends on some work of each agent that a simulated one stands for. Only the servers of a fleet
-// spend anything, once it has registered.
+// scaled is what the host spends on some work of each agent that a simulated one stands for.
 func (h *Host) scaled(cost time.Duration) time.Duration {
-	if f := h.w.fleet; f == nil || !f.costly || !h.server {
+	if h.crowd == nil || !h.crowd.charged {
 		return 0
 	}
-	return cost * time.Duration(h.w.Options.Fleet.Size) / time.Duration(h.w.Options.Agents)
+	return cost * time.Duration(h.crowd.agents) / time.Duration(h.crowd.simulated)
 }
 
 // charge lets the loop spend the time for some work before it goes on.
@@ -47,7 +65,7 @@ func (h *Host) charge(cost time.Duration) {
 // chargeMessage sees each message that the node gets. The checkups among servers are not scaled, because a larger fleet
 // has no more of them.
 func (h *Host) chargeMessage(e *transport.Envelope) {
-	if h.w.fleet == nil || !h.server || !isRPC(e, requestMark) {
+	if h.crowd == nil || !isRPC(e, requestMark) {
 		return
 	}
 	switch from := h.w.byAddr[string(e.From)]; {
@@ -76,20 +94,4 @@ func commandsIn(entries []raft.Entry) (n time.Duration) {
 		}
 	}
 	return n
-}
-
-// share is a bound of the product for the simulated agents alone.
-func (o Options) share(bound int) int { return max(1, bound*o.Agents/o.Fleet.Size) }
-
-// configureFleet shrinks a server's bounds as much as its work has grown.
-func (h *Host) configureFleet(c *node.Config) {
-	o := h.w.Options
-	c.Coordinates = node.CoordinateConfig{Interval: longest} // real ones are 64 writes a second, whatever the size
-	c.Agent.CheckUpdateInterval = -1                         // after two changes only the output differs
-	if full := c.WithDefaults(); h.server {
-		c.MaxRequests = o.share(full.MaxRequests)
-		c.FlushEntries, c.FlushInterval = o.share(16384), 30*second // the defaults of package config bound the replay
-		c.Bounds.UnappliedEntries = o.share(full.Bounds.UnappliedEntries)
-		c.Bounds.QueuedBytes = o.share(full.Bounds.QueuedBytes)
-	}
 }

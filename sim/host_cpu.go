@@ -8,7 +8,7 @@ import (
 	"concord/raft"
 )
 
-// eventLoop is the loop of node/runner on a processor with the costs of Options.CPU, or of a fleet. Inputs wait in a
+// eventLoop is the loop of node/runner on a processor with the costs of Options.CPU, or of a crowd. Inputs wait in a
 // mailbox for each priority. A turn handles them as node.Priority says, fires the timers, and only then drains the node.
 type eventLoop struct {
 	h         *Host
@@ -17,7 +17,7 @@ type eventLoop struct {
 	working   bool                 // a turn is under way
 	paused    func()               // goes on with it, if a pause of the host has interrupted it
 	sent      int                  // bytes whose sending has not taken its time yet
-	owed      time.Duration        // for the work of a fleet since then
+	owed      time.Duration        // for the scaled work since then
 	unread    []*unread            // in the order in which they go on
 }
 
@@ -28,7 +28,7 @@ type waitingInput struct {
 
 // newEventLoop returns nil if inputs take no time.
 func newEventLoop(h *Host) *eventLoop {
-	if h.w.Options.CPU == (CPU{}) && (h.w.fleet == nil || !h.server) {
+	if h.w.Options.CPU == (CPU{}) && h.crowd == nil {
 		return nil
 	}
 	return &eventLoop{h: h}
@@ -109,7 +109,9 @@ func (l *eventLoop) endTurn() {
 			h.node.OnTick()
 		}
 	})
-	h.w.overload.checkQueues(h)
+	for _, see := range h.w.hooks.afterTurn {
+		see(h)
+	}
 	l.working = false
 	waiting := l.sent > 0 || l.owed > 0 || h.node.NextDeadline() <= h.Now()
 	for p := range node.Priorities {
@@ -128,13 +130,16 @@ func (c CPU) input(size int) time.Duration { return c.Input + perKiB(c.InputKiB,
 // entry is the time that the applier takes for an entry.
 func (c CPU) entry(size int) time.Duration { return c.Entry + perKiB(c.EntryKiB, size) }
 
+// stragglerFactor is how many times longer a straggler's applier takes.
+const stragglerFactor = 3
+
 // applying is the time that the host's applier takes for some entries.
 func (h *Host) applying(entries []raft.Entry) (d time.Duration) {
 	c := h.w.Options.CPU
 	for i := range entries {
 		d += c.entry(len(entries[i].Data))
 	}
-	if o := h.w.overload; o != nil && o.straggler == h && o.floods() {
+	if h.w.Now() < h.stragglesUntil {
 		d *= stragglerFactor
 	}
 	d += h.scaled(applyCost * commandsIn(entries))

@@ -147,7 +147,6 @@ func (h *Host) Persist(t node.PersistTask) {
 	d := h.disk
 	h.w.checks.persisting(h, &t)
 	d.marked.issued(h, &t)
-	h.w.overload.persisting(t.Entries)
 	h.chargeEntries(t.Entries)
 	if len(t.Entries) > 0 {
 		truncates := t.Entries[0].Index <= d.issued.last()
@@ -305,9 +304,16 @@ func (h *Host) Prove(t node.ProofTask) {
 	h.completed("proof checked", func() { h.input(func() { h.node.OnDone(v.Check(context.Background(), t)) }) })
 }
 
+// Foreign leaves the tasks that concern Consul's agents to the suite that plays these agents.
+func (h *Host) Foreign(t node.ForeignTask) {
+	for _, see := range h.w.hooks.onForeignTask {
+		see(h, t)
+	}
+}
+
 // Certify gives everybody the same certificate, because the real ones are random.
 func (h *Host) Certify(t node.CertifyTask) {
-	if h.carriesOut(t) {
+	if carriesOut := h.w.hooks.carriesOut; carriesOut != nil && carriesOut(h, t) {
 		return
 	}
 	resp := &wire.Response{Reply: &wire.Reply{Certificate: "certificate"}}

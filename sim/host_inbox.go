@@ -11,7 +11,7 @@ import (
 const inboxLimit = 16384
 
 // unread is what waits in a connection, because its reader waits for room in a mailbox. So a probe cannot overtake the
-// writes of its own agent. Only a fleet fills a mailbox.
+// writes of its own agent. Only a crowd fills a mailbox.
 type unread struct {
 	from   transport.Addr
 	conn   uint64
@@ -38,7 +38,7 @@ func (l *eventLoop) read(e *transport.Envelope, f func()) {
 }
 
 func (l *eventLoop) isFull(p node.Priority) bool {
-	return len(l.mailboxes[p])-l.taken[p] >= l.h.w.Options.share(inboxLimit)
+	return len(l.mailboxes[p])-l.taken[p] >= l.h.crowd.share(inboxLimit)
 }
 
 // readOn lets the waiting readers go on in turn. One that has filled a mailbox again goes behind the others.

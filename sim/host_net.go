@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"concord/node"
 	"concord/raft"
 	"concord/transport"
@@ -11,7 +13,9 @@ import (
 func (h *Host) Send(e transport.Envelope) {
 	if e.Class == transport.Raft {
 		h.hideLevel(&e)
-		h.w.upgrade.sending(e.Payload)
+		for _, see := range h.w.hooks.onSend {
+			see(e.Payload)
+		}
 		h.w.checks.sending(h, e.Payload)
 		h.sendsIndex(&e)
 	}
@@ -55,9 +59,17 @@ func (h *Host) receive(e transport.Envelope) {
 		h.chargeMessage(&e)
 		h.onMessage(e)
 	}
-	if h.w.fleet != nil && h.server && h.state != hostDown && e.Class == transport.RPC {
+	if h.crowd != nil && h.state != hostDown && e.Class == transport.RPC {
 		h.loop.read(&e, take)
 		return
 	}
 	h.inputOf(node.PriorityOf(&e), len(e.Payload), take)
+}
+
+// holdsUntil is the time before which no response of the host arrives at another host.
+func (h *Host) holdsUntil(to *Host) time.Duration {
+	if to.server && to.w == h.w {
+		return 0
+	}
+	return h.withholdsUntil
 }

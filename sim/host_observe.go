@@ -67,9 +67,6 @@ func (h *Host) observe() {
 		h.beginSpan("leader", fmt.Sprintf("leads in term %d", st.Term))
 		h.w.stats.Elections++
 		h.w.checks.elected(h, st)
-		if c := h.w.clusters; c != nil {
-			c.elected(h)
-		}
 	}
 }
 

@@ -8,12 +8,12 @@ import (
 	"concord/wire"
 )
 
-// Read answers a query a little later, from the state at that time. Beside floods it takes a worker, unless its caller
-// is on this machine.
+// Read answers a query a little later, from the state at that time. With Host.workerTime it takes a worker, unless
+// its caller is on this machine.
 func (h *Host) Read(t node.ReadTask) {
 	finish := h.prepareRead(&t)
 	h.charge(readCost)
-	if h.w.overload == nil || t.To.Token != 0 {
+	if h.workerTime == nil || t.To.Token != 0 {
 		h.later(h.readTime(), "read", finish)
 		return
 	}
@@ -38,7 +38,7 @@ func newReadWorkers() readWorkers {
 
 // workOn occupies a worker with a read, and then with the next.
 func (h *Host) workOn(t *node.ReadTask) {
-	took, finish := h.readTime()+floodCost(t), h.workers.finish[t]
+	took, finish := h.readTime()+h.workerTime(t), h.workers.finish[t]
 	delete(h.workers.finish, t)
 	h.later(took, "read", func() {
 		if next := h.workers.Done(t, took); next != nil {
@@ -64,7 +64,9 @@ func (h *Host) prepareRead(t *node.ReadTask) (finish func()) {
 			t.Response.Code, t.Response.Err = wire.Failed, errRefused.Error()
 		} else {
 			node.ReadFrom(h.disk.machine, t)
-			h.noteWholeList(t)
+			for _, see := range h.w.hooks.onRead {
+				see(h, t)
+			}
 		}
 		if t.Internal == 0 {
 			h.answers(h.disk.machine.Index(), least)

@@ -11,27 +11,23 @@ import (
 	"concord/wire"
 )
 
-// A server of the former release is this release's node with a lower Config.Level. Releases before concord.4 neither
-// tell nor record levels, so the host keeps all of that from the rest of the cluster.
-
-// predatesLevels tells whether the host runs such a release.
-func (h *Host) predatesLevels() bool {
-	u := h.w.upgrade
-	return u != nil && h.server && u.former < level.Concord4 && !h.w.Options.Upgrade.RecordsLevels &&
-		u.Runs(h.raftID()) < level.Newest
+// release is the release that a server runs during an upgrade. An earlier release is this release's node with a lower
+// Config.Level. Releases before concord.4 neither tell nor record levels, so the host keeps all of that from the rest of
+// the cluster.
+type release struct {
+	level          uint8 // 0: the run has no upgrade
+	predatesLevels bool
+	formerTerms    map[uint64]bool // whose leader predates levels; all servers share the map
 }
 
 // configureRelease gives a server that starts its release, and what its data directory says of the former one.
 func (h *Host) configureRelease(c *node.Config, found *node.Disk) {
-	u, files := h.w.upgrade, h.disk.files
-	if u == nil || !h.server {
+	if h.runs.level == 0 {
 		return
 	}
-	if u.Runs(h.raftID()) == 0 {
-		u.Installed(h.raftID(), u.ofNewServer(h))
-	}
-	c.Level = u.Runs(h.raftID())
-	if h.predatesLevels() {
+	files := h.disk.files
+	c.Level = h.runs.level
+	if h.runs.predatesLevels {
 		if files[node.SavedFormer] == nil || c.Level == level.Concord2 { // as package datadir finds it later
 			files[node.SavedFormer] = []byte(level.Name(c.Level))
 		}
@@ -46,12 +42,12 @@ func (h *Host) configureRelease(c *node.Config, found *node.Disk) {
 
 // hideLevel removes from a message of Raft what the host's release does not send.
 func (h *Host) hideLevel(e *transport.Envelope) {
-	if !h.predatesLevels() {
+	if !h.runs.predatesLevels {
 		return
 	}
 	m, err := wire.DecodeRaft(e.Payload)
 	h.w.checks.verify("wire", err)
-	if m.Level = 0; h.w.upgrade.former < level.Concord3 {
+	if m.Level = 0; h.runs.level < level.Concord3 {
 		m.Cluster, m.ToAddress = "", ""
 	}
 	e.Payload = wire.AppendRaft(nil, &m)
@@ -60,12 +56,12 @@ func (h *Host) hideLevel(e *transport.Envelope) {
 // skipRecords makes empty entries of the records of levels that the host's release skips, and of those that their
 // leader's release would not have written.
 func (h *Host) skipRecords(entries []raft.Entry) []raft.Entry {
-	if h.w.upgrade == nil {
+	if h.runs.level == 0 {
 		return entries
 	}
 	entries = slices.Clone(entries)
 	for i, e := range entries {
-		if wire.IsLevels(e.Data) && (h.predatesLevels() || h.w.upgrade.formerTerms[e.Term]) {
+		if wire.IsLevels(e.Data) && (h.runs.predatesLevels || h.runs.formerTerms[e.Term]) {
 			entries[i] = raft.Entry{Index: e.Index, Term: e.Term, Type: raft.EntryNoop}
 		}
 	}
@@ -74,7 +70,7 @@ func (h *Host) skipRecords(entries []raft.Entry) []raft.Entry {
 
 // refusesUnknown responds to a request about upgrades, if the host leads with a release that does not know it.
 func (h *Host) refusesUnknown(e *transport.Envelope) bool {
-	if !h.predatesLevels() || h.role.role != raft.Leader || !isRPC(e, requestMark) {
+	if !h.runs.predatesLevels || h.role.role != raft.Leader || !isRPC(e, requestMark) {
 		return false
 	}
 	req, _ := wire.DecodeRequest(e.Payload[1:]) // the node deals with a malformed one
@@ -89,7 +85,7 @@ func (h *Host) refusesUnknown(e *transport.Envelope) bool {
 
 // skipCopy takes the version of an agent's copy out of a read, if the host's release does not know that field.
 func (h *Host) skipCopy(e *transport.Envelope) {
-	if h.w.upgrade == nil || !h.server || h.w.upgrade.Runs(h.raftID()) >= level.Concord5 || !isRPC(e, requestMark) {
+	if h.runs.level == 0 || h.runs.level >= level.Concord5 || !isRPC(e, requestMark) {
 		return
 	}
 	if req, err := wire.DecodeRequest(e.Payload[1:]); err == nil && req.Read != nil && req.Read.Copy != nil {

@@ -12,17 +12,20 @@ import (
 	"concord/node/local"
 )
 
-// Agent carries out the local agent's output. Without an appHost its checks have no runners, and of its files it keeps
-// only those of services.
+// Agent carries out the local agent's output. Its checks have no runners, unless an actor plays them.
 func (h *Host) Agent(t node.AgentTask) {
 	if t.MembersChanged {
-		h.w.fleet.tellSize(h)
-		return // nobody else follows them here
+		for _, see := range h.w.hooks.onMembersChanged {
+			see(h)
+		}
+		return
 	}
 	h.later(h.disk.delay(), "definitions", func() {
 		for _, op := range t.Persist {
-			if op.Kind == local.PersistCheck && h.apps != nil {
-				h.apps.saveCheck(op)
+			if op.Kind == local.PersistCheck && h.checks != nil {
+				if delete(h.checks, op.ID); op.Check != nil {
+					h.checks[op.ID] = *op.Check
+				}
 			}
 			if op.Kind != local.PersistService {
 				continue
@@ -42,8 +45,8 @@ func (h *Host) restoreServices() {
 	for _, id := range slices.Sorted(maps.Keys(h.services)) {
 		p.Services = append(p.Services, h.services[id])
 	}
-	if h.apps != nil {
-		p.Checks = h.apps.savedChecks()
+	for _, id := range slices.Sorted(maps.Keys(h.checks)) {
+		p.Checks = append(p.Checks, h.checks[id])
 	}
 	h.run(func() {
 		h.node.WithAgent(func(now time.Duration, a *local.State) {
@@ -97,4 +100,11 @@ func (h *Host) outOfSync() string {
 		return "the catalog has the service " + id + " of " + h.name + ", which does not have it"
 	}
 	return ""
+}
+
+// appPrefix begins the names of the services that suites run at agents.
+const appPrefix = "app-"
+
+func ttlCheck(id string) local.CheckDefinition {
+	return local.CheckDefinition{ID: id, Name: id, TTL: time.Hour, Status: catalog.HealthPassing}
 }

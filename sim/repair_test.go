@@ -240,13 +240,13 @@ func (c *repairCluster) recoverOffline(h *Host, survivors []*Host) (completed bo
 func (c *repairCluster) finishUpgrade() {
 	c.build()
 	for _, h := range c.hosts {
-		c.upgrade.install(h, level.Newest)
+		c.upgrade().install(h, level.Newest)
 		h.restart()
 		c.settle()
 	}
 	c.begin()
 	c.insist("the finish", func(h *Host, done func(bool)) {
-		c.upgrade.finish(h, func(resp *wire.Response) { done(resp.Code == wire.OK && c.upgrade.Stored() == level.Newest) })
+		c.upgrade().finish(h, func(resp *wire.Response) { done(resp.Code == wire.OK && c.upgrade().Stored() == level.Newest) })
 	})
 	c.settle()
 }

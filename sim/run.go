@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
@@ -45,8 +46,8 @@ func (w *World) play() Report {
 		d.boot()
 	}
 	w.RunUntil(faultsBegin)
-	if w.clusters != nil {
-		w.clusters.play()
+	if w.suite.play != nil {
+		w.suite.play(w)
 		return w.report()
 	}
 	for _, a := range w.actors {
@@ -136,6 +137,7 @@ func (w *World) lookAtRest() {
 
 func newWorld(o Options, log func(string, ...any)) *World {
 	t := &simulation{Timeline: virtual.NewTimeline(), run: o, variant: o.Variant(), byAddr: map[string]*Host{}}
+	t.suite, t.common = o.mainSuite(), o.commonChecks()
 	t.Log, t.refusals = log, map[refusal]func() bool{}
 	t.stats.Coverage, t.doubtful = map[string]int{}, map[uint64]time.Duration{}
 	t.wanSituations.Tally = &t.stats.Situations
@@ -143,9 +145,10 @@ func newWorld(o Options, log func(string, ...any)) *World {
 	if o.Remote.Servers > 0 {
 		t.connect(w, newDatacenter(t, o.remote(), "dc2", w.rng.Fork("dc2")))
 	}
-	if o.Clusters {
-		t.addNeighbour(w)
-		return w
+	if t.suite.setUp != nil {
+		for _, d := range t.worlds {
+			t.suite.setUp(d)
+		}
 	}
 	t.makeActors()
 	return w
@@ -153,13 +156,12 @@ func newWorld(o Options, log func(string, ...any)) *World {
 
 func newDatacenter(t *simulation, o Options, name string, rng *prng.Rand) *World {
 	w := &World{simulation: t, Options: o, Datacenter: name, rng: rng, faults: o.Faults, history: &lin.History{}}
-	w.base = len(t.all())
+	w.base, w.states = len(t.all()), map[reflect.Type]any{}
 	t.worlds = append(t.worlds, w)
 	w.lanSituations.Tally = &t.stats.Situations
 	w.checks = newCheckers(w)
 	w.nemesis = &nemesis{w: w}
 	w.keys = newKeyRotator(w)
-	w.upgrade = newUpgrade(w)
 	if t.net == nil {
 		t.net = newNetwork(w)
 	}
@@ -171,9 +173,6 @@ func newDatacenter(t *simulation, o Options, name string, rng *prng.Rand) *World
 
 func (w *World) boot() {
 	w.impose()
-	if w.Options.Upkeep {
-		w.refuseFirstWrites()
-	}
 	r := w.rng.Fork("boot")
 	for _, h := range w.hosts {
 		w.After(r.Duration(0, 500*time.Millisecond), "boot", h.index, h.restart)
@@ -202,7 +201,7 @@ const searchTimeout = time.Minute
 
 func (w *World) checkHistory() {
 	w.checks.verify("locks", lin.Locks(w.lockOps, searchTimeout))
-	if w.Options.Restores {
+	if w.common.undoesWrites {
 		w.checkEpochs()
 		return
 	}

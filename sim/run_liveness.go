@@ -17,6 +17,9 @@ import (
 // drainTime is how long clients need to end the work that they have begun.
 const drainTime = 30 * second
 
+// hasLivenessMode tells whether the run has that phase.
+func (o Options) hasLivenessMode() bool { return o.Liveness > 0 && o.mainSuite().play == nil }
+
 // keepLive runs the phase. Afterwards nemesis.stop repairs the rest.
 func (w *World) keepLive() {
 	r := w.rng.Fork("liveness")

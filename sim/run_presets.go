@@ -163,22 +163,6 @@ func wan(seed uint64) Options {
 	return o
 }
 
-func foreign(seed uint64) Options {
-	r := prng.New(seed).Fork("options/foreign")
-	o := base("foreign", seed, r)
-	o.Servers, o.Agents, o.Foreign, o.Clients, o.Watchers = 3, 1+r.IntN(2), 4+r.IntN(3), 1, 0
-	o.Duration, o.Think = r.Duration(40*time.Second, 80*time.Second), 2*time.Second
-	for _, k := range foreignFaultKinds {
-		o.Faults.Every[k.name] = r.Duration(k.lo, k.hi)
-	}
-	for _, kind := range []string{"crash-leader", "power-loss", "transfer", "pause", "partition"} {
-		if every := r.Duration(15*time.Second, 40*time.Second); r.Chance(1, 2) {
-			o.Faults.Every[kind] = every
-		}
-	}
-	return o
-}
-
 func usurper(seed uint64) Options {
 	r := prng.New(seed).Fork("options/usurper")
 	o := base("usurper", seed, r)

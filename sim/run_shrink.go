@@ -86,7 +86,11 @@ func (s *shrinker) operations() {
 
 // knobs tries to do without everything that can be switched off.
 func (s *shrinker) knobs() {
-	for _, turn := range []func(*Options){
+	var ofSuites []func(*Options)
+	for _, suite := range s.best.Options.activeSuites() {
+		ofSuites = append(ofSuites, suite.knobs...)
+	}
+	for _, turn := range append(ofSuites, []func(*Options){
 		func(o *Options) { o.Faults.FaultPoints = 0 },
 		func(o *Options) { o.Faults.HeavyTail = false },
 		func(o *Options) { o.Faults.LossPercent = 0 },
@@ -95,9 +99,6 @@ func (s *shrinker) knobs() {
 		func(o *Options) { o.Faults.DriftPercent = 0 },
 		func(o *Options) { o.Network = Network{TCP: o.Network.TCP} },
 		func(o *Options) { o.Bulk = 0 },
-		func(o *Options) { o.Straggler = false },
-		func(o *Options) { o.Floods = o.Floods[:(len(o.Floods)+1)/2] },
-		func(o *Options) { o.Floods = o.Floods[len(o.Floods)/2:] },
 		func(o *Options) { o.Watchers = 0 },
 		func(o *Options) { o.Agents = 0 },
 		func(o *Options) { o.Agents = min(o.Agents, 1) },
@@ -110,11 +111,11 @@ func (s *shrinker) knobs() {
 		func(o *Options) { o.Remote.Clients = min(o.Remote.Clients, 1) },
 		func(o *Options) { o.Pebble = false },
 		func(o *Options) { o.Encrypted = false },
-		func(o *Options) { o.ACLs, o.Tokens = false, false },
+		func(o *Options) { o.ACLs = false },
 		func(o *Options) { o.History = false },
 		func(o *Options) { o.HistoryByDefault = false },
 		func(o *Options) { o.Faults.Every = nil }, // the schedule has taken its place
-	} {
+	}...) {
 		o := s.best.Options
 		before := fmt.Sprint(o)
 		turn(&o)

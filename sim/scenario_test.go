@@ -21,7 +21,7 @@ func quiet(t *testing.T) *World {
 	t.Cleanup(w.close)
 	w.boot()
 	w.RunUntil(5 * time.Second)
-	for _, c := range clients(w) {
+	for _, c := range clients.make(w) {
 		c.start()
 	}
 	w.RunUntil(8 * time.Second)

@@ -92,9 +92,9 @@ func summary(r *Report) string {
 			lines = append(lines, strings.Join(some, ", "))
 		}
 	}
-	kept := slices.DeleteFunc(slices.Collect(maps.Keys(promises)), (&simulation{variant: o.Variant()}).waives)
+	kept := slices.DeleteFunc(slices.Collect(maps.Keys(allPromises())), (&simulation{variant: o.Variant()}).waives)
 	checked := fmt.Sprintf("the answers are linearizable, the healed servers have the same state,\n"+
-		"            and none of the %d promises in sim/check_promises.go was broken", len(kept))
+		"            and none of the %d promises in sim/check_promises.go and sim/suite_*.go was broken", len(kept))
 	if r.Failure != nil {
 		checked = "BROKEN: " + r.Failure.Invariant + ". " + strings.ReplaceAll(r.Failure.Promise(), "\n", " ")
 	}

@@ -4,6 +4,7 @@
 package sim
 
 import (
+	"reflect"
 	"time"
 
 	"concord/internal/prng"
@@ -37,12 +38,6 @@ type World struct {
 	checks         checkers
 	lanSituations  swimwatch.Watch
 	keys           *keyRotator
-	foreign        *foreignPool // nil: there are none of Consul's agents
-	upgrade        *upgrade     // nil: all agents have this release
-	overload       *overload    // nil: there are no floods
-	fleet          *fleet       // nil: the run lacks Options.Fleet
-	tokenHosts     []*tokenHost
-	bulletin       *bulletin // nil: this is a secondary, or the run lacks Options.Ailing
 	wiretap        wiretap
 	history        *lin.History
 	past           past
@@ -50,7 +45,8 @@ type World struct {
 	unlinearizable bool         // as the checkers found
 	stale          []lin.Op     // reads that only promise some state that once was
 
-	procedureCalls map[string]*procedureCall // by name
+	hooks  hooks
+	states map[reflect.Type]any // of the suites: see stateOf
 }
 
 // simulation is what all datacenters of a run share.
@@ -58,13 +54,13 @@ type simulation struct {
 	*virtual.Timeline
 	run     Options         // of the whole run
 	variant variant.Variant // of its options
+	suite   *suite          // the main one
+	common  commonChecks
 
 	worlds     []*World         // the datacenters
 	actors     []actor          // in all of them
 	byAddr     map[string]*Host // of every endpoint
 	net        *network
-	clusters   *twoClusters    // nil: each datacenter has one cluster
-	ailment    *ailment        // nil: no server is half alive
 	quietUntil time.Duration   // clients begin nothing before
 	healed     time.Duration   // when all faults ended; 0: not yet
 	twins      int             // made so far

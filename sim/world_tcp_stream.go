@@ -132,7 +132,7 @@ func (s *stream) deliver(e transport.Envelope) {
 	}
 	e.Conn = 0
 	s.conn.unanswered--
-	earliest := max(s.n.readsFrom[s.to.index], s.n.w.ailment.holdsUntil(s.from, s.to))
+	earliest := max(s.n.readsFrom[s.to.index], s.from.holdsUntil(s.to))
 	if wait := max(0, earliest-s.n.w.Now()) + s.n.readingTime(s.to, e); wait > 0 {
 		s.to.later(wait, "stream", func() { s.to.deliver(s.from, e) })
 		return
