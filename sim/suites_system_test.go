@@ -22,10 +22,10 @@ import (
 func exampleSuite(t *testing.T) (files map[string]string, command string) {
 	page, err := textfile.Read("../docs/extending.md")
 	require.NoError(t, err)
-	parts := regexp.MustCompile("(?s)## A suite of the simulator\n.*?`(sim/suite_\\w+.go)`.*?```go\n(.*?)```.*?" +
+	parts := regexp.MustCompile("(?s)## A suite of the simulator\n.*?(suite_\\w+.go).*?```go\n(.*?)```.*?" +
 		"```patch(\n.*?)\n```.*?\n    (go test [^\n]+)").FindStringSubmatch(string(page))
 	require.NotNil(t, parts)
-	files = map[string]string{parts[1]: parts[2]}
+	files = map[string]string{"sim/" + parts[1]: parts[2]}
 	for _, patch := range strings.Split(parts[3], "\n--- ")[1:] {
 		name, hunks, _ := strings.Cut(patch, "\n")
 		text, err := textfile.Read("../" + name)
