@@ -104,3 +104,6 @@ func (x *aimedClients) do(c *client, h *Host, op lin.Op, req *wire.Request, then
 		})
 	}
 }
+
+// hasAimedClients tells whether a fault of the run brings such clients.
+func (o Options) hasAimedClients() bool { return o.hasFault("vm-pause", "slow-clocks") }

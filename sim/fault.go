@@ -68,7 +68,7 @@ var faultKinds = []faultKind{
 
 // start begins the faults.
 func (n *nemesis) start() {
-	began, possible := n.w.Now(), namesOf(faultKindsWith(n.w.run.activeSuites()))
+	began, possible := n.w.Now(), n.w.run.possibleFaults()
 	for _, f := range schedule(n.w.Options, n.w.rng) {
 		k := kindOf(f.Kind)
 		if k == nil {

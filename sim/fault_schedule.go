@@ -69,6 +69,13 @@ func faultKindsWith(some []*suite) []faultKind {
 
 func allFaultKinds() []faultKind { return faultKindsWith(suites) }
 
+// possibleFaults leaves out the kinds that need the actors of a suite that does not run.
+func (o Options) possibleFaults() []string {
+	return namesOf(faultKindsWith(slices.DeleteFunc(slices.Clone(suites), func(s *suite) bool {
+		return !o.runs(s) && !s.lendsFaults
+	})))
+}
+
 func namesOf(kinds []faultKind) (names []string) {
 	for _, k := range kinds {
 		names = append(names, k.name)

@@ -26,13 +26,14 @@ func (o Options) suiteRequirements() (all []requirement) {
 		all = append(all, requirement{slices.Concat(s.settings, faults), s.key, o.isOn(s)},
 			requirement{s.settings, off, o.runs(s)}, requirement{faults, off, o.runs(s) || s.lendsFaults})
 		for _, w := range s.workloads {
-			all = append(all, requirement{[]string{w.key}, off, main.takes(w.key) || w.key == "bulk" && o.writesBulk()})
+			all = append(all, requirement{strings.Fields(w.key), off, main.takes(w.key) || w.key == "bulk" && o.writesBulk()})
 		}
 		if s.requires != nil {
 			all = append(all, s.requires(o)...)
 		}
 	}
-	return append(all, requirement{strings.Fields("keys think_ns operations"), off, main.takes("clients")},
+	return append(all, requirement{strings.Fields("think_ns operations"), off, main.takes("clients")},
+		requirement{strings.Fields("keys"), off, main.takes("clients") || o.hasAimedClients()},
 		requirement{strings.Fields("liveness_ns quiet stranded_leader stranded_readers stalled_heartbeats"), off,
 			main.play == nil})
 }
@@ -43,7 +44,7 @@ func (o Options) engineRequirements() []requirement {
 	return []requirement{
 		{keys("unanswered-outage stranded_readers"), "agents", o.Agents > 0},
 		{keys("remote.stops_tokens"), "acls", o.ACLs},
-		{keys("keys"), "clients", clients || o.hasFault("vm-pause", "slow-clocks")},
+		{keys("keys"), "clients", clients || o.hasAimedClients()},
 		{keys("think_ns operations"), "clients", clients},
 		{keys("quiet stranded_leader stranded_readers"), "liveness_ns", o.Liveness > 0},
 		{keys("stalled_heartbeats"), "a liveness_ns above " + maxLeaderless.String(), o.Liveness > maxLeaderless},

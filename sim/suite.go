@@ -108,7 +108,7 @@ func (o Options) borrowsFaults(s *suite) bool {
 	return s.lendsFaults && o.isOn(s) && !o.runs(s) && o.hasFault(namesOf(s.faults)...)
 }
 
-// activeSuites are the suites whose faults the run can make.
+// activeSuites are the suites that run, or lend their faults to the run.
 func (o Options) activeSuites() []*suite {
 	return slices.DeleteFunc(slices.Clone(suites), func(s *suite) bool { return !o.runs(s) && !o.borrowsFaults(s) })
 }

@@ -10,7 +10,8 @@ import (
 // startsSuite tests health after agents start again. The catalog outlives its agents. If every host comes back fit, a
 // status from before a start is always right, so other suites cannot tell whether the status is checked.
 //
-// Promise: after a start, exactly the instances that are fit are served as healthy.
+// Promise: after a start, exactly the instances that are fit are served as healthy. An instance is fit if its host and
+// its agent run and can be reached, its checks pass, and its node is not drained.
 //
 // Workloads: each client agent runs a service with a check, a service without any, and a check of its node.
 //
@@ -20,16 +21,16 @@ import (
 //   - Its application hangs. Then its agent crashes, or all hosts lose power.
 //   - It is drained, or the check of its node fails. Then its agent crashes or leaves, or all hosts lose power.
 //   - It is cut off until the catalog has it as failed. It is drained or its check fails meanwhile, and it returns
-//     without a start.
+//     without a start, over slow links.
 //
-// Checks, whose deadlines count from the election or the agent's start, and do not allow for other faults:
-//   - healthy needs evidence: the instance leaves healthy results within 7 seconds if its host is gone, 10 if it hangs,
-//     and 12 if only its agent stays down.
+// Checks, whose deadlines count from the election or the agent's start. Another kind of fault may make them fail.
+//   - healthy needs evidence: the instance leaves healthy results within 3 seconds if its node is drained or fails,
+//     7 if its host is gone, 10 if it hangs, 12 if only its agent stays down, and 50 if its host is cut off.
 //   - drained stays out: once the instances of a node that is drained or fails are out, no entry of the log makes them
 //     healthy.
-//   - starts leave no gap: no entry takes the instance of another host out of healthy results, except by the known bug
-//     gap-after-old-failure.
-//   - live is healthy: an instance that is fit is served within 50 seconds.
+//   - starts leave no gap: no entry takes a fit instance out of healthy results, except by gap-after-old-failure of
+//     docs/known-bugs.md. This check is off in a run with any other kind of fault.
+//   - live is healthy, which turnoverSuite shares: a fit instance is served within 50 seconds.
 var startsSuite = &suite{
 	key:       "starts",
 	workloads: []workload{clients, watchers, {make: appHosts}, {make: evidenceCheckers}, listUsers},
@@ -38,7 +39,7 @@ var startsSuite = &suite{
 	requires: func(o Options) []requirement {
 		return []requirement{{namesOf(startFaultKinds), "agents", o.Agents > 0}}
 	},
-	configure: func(_ *Host, c *node.Config) { // by this the leader tells the nodes of agents, which it probes
+	configure: func(_ *Host, c *node.Config) { // the leader probes only nodes with this key, which marks an agent
 		c.Meta = map[string]string{"consul-version": c.Build}
 	},
 	promises: map[string]promise{

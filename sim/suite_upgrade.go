@@ -48,7 +48,8 @@ var upgradeSuite = &suite{
 	uses:      []string{"restores"},
 	validate:  Options.validateUpgrade,
 	requires: func(o Options) []requirement {
-		return []requirement{{[]string{"rebuild"}, "upgrade off", o.Upgrade.From == ""}}
+		return []requirement{{[]string{"rebuild"}, "upgrade off", o.Upgrade.From == ""},
+			{[]string{"upgrade.records_levels"}, "an upgrade.from before concord.4", level.Named(o.Upgrade.From) < level.Concord4}}
 	},
 	setUp: setUpUpgrade,
 	promises: map[string]promise{

@@ -82,6 +82,14 @@ func TestAKeyBesideASuiteCausesAWarningExactlyIfItIsIgnored(t *testing.T) {
 	}
 }
 
+func TestAPresetAloneCausesNoWarning(t *testing.T) {
+	t.Parallel()
+	for _, name := range Presets() {
+		_, err := readOptions(fmt.Sprintf(`"preset": %q`, name))
+		require.NoError(t, err, name)
+	}
+}
+
 func TestASuiteThatIsReplacedSaysWhatRemainsOfIt(t *testing.T) {
 	t.Parallel()
 	const floods = `cpu.entry_ns="4ms" cpu.entry_kib_ns="1ms" floods=[{"writers":2}]`
@@ -114,7 +122,9 @@ func TestAFaultWithoutItsSuiteFindsNoVictim(t *testing.T) {
 	o.Agents, o.Duration = 1, second
 	for _, s := range suites {
 		for _, kind := range namesOf(s.faults) {
-			o.Schedule = append(o.Schedule, Fault{Kind: kind})
+			if !s.lendsFaults {
+				o.Schedule = append(o.Schedule, Fault{Kind: kind})
+			}
 		}
 	}
 	r := Run(o, nil)

@@ -35,7 +35,8 @@ type hooks struct {
 	// command.
 	onEntry  observers[func(*raft.Entry)]
 	onCommit observers[func(index uint64, cmd catalog.Command)]
-	// onSpareApplied sees each command once, right after the spare state machine has applied it.
+	// onSpareApplied sees each command once, right after the spare state machine has applied it. An unjudged run
+	// has that machine only with commonChecks.keepsSpare.
 	onSpareApplied observers[func(term uint64, cmd catalog.Command)]
 	// onRead sees each read of a server's state, with its response.
 	onRead observers[func(*Host, *node.ReadTask)]
