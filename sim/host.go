@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/internal/invariant"
 	"concord/internal/prng"
 	"concord/node"
 	"concord/node/identity"
@@ -429,7 +430,7 @@ func (h *Host) handle(f func()) {
 // recoverPanic turns a broken invariant of the cores into a failure of the run.
 func (h *Host) recoverPanic() {
 	if p := recover(); p != nil {
-		h.w.fail("core", "%s: %v", h.name, p)
+		h.w.fail("core", "%s: %s", h.name, invariant.Describe(p))
 	}
 }
 

@@ -123,6 +123,10 @@ func (in *Interpreter) Exec(block string) (printed string) {
 				p = v.Message
 			case *spec.Violation:
 				property = "specification: "
+			default:
+				if invariant.IsAccident(p) {
+					p = invariant.Describe(p)
+				}
 			}
 			in.printf("violated %s%v", property, p)
 			err, _ := p.(error)
@@ -223,7 +227,7 @@ var commands = map[string]func(*Interpreter, *command) error{
 	"propose":  on(propose),        // propose a x y z
 	"change":   on(change),         // change a add-voter d [prev=3]
 	"transfer": on(transfer),       // transfer a [b]
-	"read":     on(readIndex),      // read a 7 [lease] [after=3]: an answer below 3 is stale
+	"read":     on(readIndex),      // read a 7 [lease] [after=3]: an answer below 3, or by default below any commit, is stale
 	"lease":    on(lease),          // lease a
 	"lost":     on(connectionLost), // lost b: its leader's process is gone
 	"gone":     on(unreachable),    // gone a b: messages from a to b are being lost

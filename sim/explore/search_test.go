@@ -54,7 +54,7 @@ func (w tellers) Trace(setup, steps string) string {
 
 func (t *teller) Command(line string) (sent []Message) {
 	if strings.HasPrefix(line, "fail") && t.got > 0 {
-		panic("it fails")
+		panic(Violation("it fails"))
 	}
 	for _, to := range (tellers{}).Names() {
 		if to != t.name && strings.HasPrefix(line, "tell") {
@@ -141,4 +141,13 @@ func TestBadScenariosAreRefused(t *testing.T) {
 		_, err := Search(t.Context(), sc, Options{})
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestAnAccidentalPanicNamesItsPlace(t *testing.T) {
+	var err error
+	func() {
+		defer catch(&err)
+		panic("unreachable")
+	}()
+	require.Regexp(t, `^unreachable, at \S*search_test.go:\d+`, err.Error())
 }

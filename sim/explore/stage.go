@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"concord/internal/invariant"
 )
 
 // Stage plays scripts on live machines.
@@ -211,6 +213,9 @@ func (v Violation) Error() string { return string(v) }
 // catch turns the panic of a machine into a Violation.
 func catch(err *error) {
 	if p := recover(); p != nil {
+		if invariant.IsAccident(p) {
+			p = invariant.Describe(p)
+		}
 		*err = Violation(strings.TrimPrefix(fmt.Sprint(p), "invariant violated: "))
 	}
 }

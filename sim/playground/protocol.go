@@ -99,6 +99,8 @@ func catch(f func()) (err error) {
 		p := recover()
 		if v, ok := p.(invariant.Violation); ok {
 			p = v.Message
+		} else if p != nil && invariant.IsAccident(p) {
+			p = invariant.Describe(p)
 		}
 		if err, _ = p.(error); err == nil && p != nil {
 			err = fmt.Errorf("%v", p)

@@ -2,11 +2,13 @@ package pool
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"concord/gossip"
+	"concord/internal/invariant"
 	"concord/internal/prng"
 	"concord/sim/pool/invariants"
 	"concord/sim/situation"
@@ -126,7 +128,7 @@ func (t *Trial) run(phases []func()) (r Report) {
 		case *spec.Violation:
 			t.checks.fail("specification", p)
 		default:
-			t.checks.fail("core", fmt.Errorf("%v", p))
+			t.checks.fail("core", errors.New(invariant.Describe(p)))
 		}
 		r = Report{Seed: t.w.Seed, Mode: t.mode, Hash: t.w.Hash(), Hosts: len(t.w.Hosts), Simulated: t.w.Now(), Events: t.w.Events(),
 			Mistakes: t.checks.accuracy.Mistakes, Met: t.met, Failure: t.checks.failure, Judged: t.w.tally,

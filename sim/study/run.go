@@ -2,9 +2,12 @@ package study
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"sync/atomic"
+
+	"concord/internal/invariant"
 )
 
 // Total is the number of runs.
@@ -62,7 +65,7 @@ func (p *Plan) Workers(parallel int) int {
 func (c *Cell) Run(seed uint64) (r Result, err error) {
 	defer func() {
 		if broken := recover(); broken != nil { // an invariant of the protocol
-			err = fmt.Errorf("%v", broken)
+			err = errors.New(invariant.Describe(broken))
 		}
 		if err != nil {
 			err = fmt.Errorf("%v: %w", c.Label.With(Pair{"seed", fmt.Sprint(seed)}), err)
