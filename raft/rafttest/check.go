@@ -63,6 +63,19 @@ func (c *Cluster) check() {
 	}
 }
 
+// highestCommit is the highest index that any server has taken for committed, also before a crash.
+func (c *Cluster) highestCommit() (index uint64) {
+	for _, s := range c.Servers {
+		if s.Node != nil {
+			index = max(index, s.Node.CommitIndex())
+		}
+		if k := len(s.past.committed); k > 0 {
+			index = max(index, s.past.committed[k-1].Index)
+		}
+	}
+	return index
+}
+
 // watch checks a Ready for what a server can violate alone, and notes what Check needs to know later.
 func (s *Server) watch(rd *raft.Ready) {
 	if r := rd.RoleChange; r != nil {

@@ -220,8 +220,14 @@ func transfer(_ *Interpreter, c *command, s *Server) (err error) {
 	return err
 }
 
-func readIndex(_ *Interpreter, c *command, s *Server) error {
-	s.after[c.number(1)], _ = strconv.ParseUint(c.opts["after"], 10, 64)
+func readIndex(_ *Interpreter, c *command, s *Server) (err error) {
+	after := s.c.highestCommit()
+	if text, given := c.opts["after"]; given {
+		if after, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return fmt.Errorf("after must be an index, not %q", text)
+		}
+	}
+	s.after[c.number(1)] = after
 	s.Do(func(n *raft.Node) { n.ReadIndex(s.Now(), c.number(1), c.id(2) == "lease") })
 	return nil
 }

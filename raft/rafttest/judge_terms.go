@@ -19,6 +19,14 @@ var messageTypes = [...]raftspec.Type{
 	raft.MsgTimeoutNow: raftspec.TimeoutNow,
 }
 
+// typeOf gives a type that a variant has added its own name. The specification has no rule for such a message.
+func typeOf(t raft.MessageType) raftspec.Type {
+	if int(t) < len(messageTypes) && messageTypes[t] != "" {
+		return messageTypes[t]
+	}
+	return raftspec.Type(t.String())
+}
+
 func settingsOf(c *raft.Config) *raftspec.Settings {
 	s := &raftspec.Settings{ElectionTimeout: c.ElectionTimeout, DriftPercent: max(c.MaxClockDriftPercent, 0),
 		PreVote: c.Without&raft.PreVote == 0, Sticky: c.Without&raft.Stickiness == 0,
@@ -43,7 +51,7 @@ func diskOf(st *raft.InitialState) *raftspec.Disk {
 }
 
 func messageOf(m *raft.Message) raftspec.Message {
-	out := raftspec.Message{Type: messageTypes[m.Type], From: string(m.From), To: string(m.To), Term: m.Term,
+	out := raftspec.Message{Type: typeOf(m.Type), From: string(m.From), To: string(m.To), Term: m.Term,
 		Commit: m.Commit, Reject: m.Reject, Index: m.Match, SentAt: m.SentAt, Round: m.Round, Transfer: m.Transfer,
 		Lost: m.Lost, ReadID: m.ReadID, Lease: m.Lease}
 	switch m.Type {

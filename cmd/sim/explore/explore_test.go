@@ -28,6 +28,7 @@ func TestCommand(t *testing.T) {
 		{[]string{"-list", "-scenario=raft"}, 0, "    2 x  wake *\n"},
 		{[]string{"-scenario=raft/figure9"}, 2, ""},
 		{[]string{file("@cluster a\n@settle\nread a 1 after=9\n----\n")}, 1, "violated Fresh Reads: a reads at 2"},
+		{[]string{file("@cluster a\n@settle\nread a 1 after=x\n----\n")}, 0, "after must be an index"},
 		{[]string{file("@pool suspicion=1\njoin b a\ndeliver\n----\n")}, 0, "belief   a b=alive/1\n"},
 		{[]string{file("@pool suspicion=1\ncheck\n----\n")}, 1, "violated Convergence: after 1m0s without faults, a takes b"},
 		{[]string{file("# a comment\n@cluster a\n----\n")}, 0, "no property was violated"},
