@@ -16,6 +16,7 @@ var aimed = []kind{
 	{2, aim("lose the write of an entry", loseWrite)},
 	{2, aim("lose a copy of a committed entry", loseCopy)},
 	{2, aim("let removed voters meet a server that has lost its disk", forgetRemoval)},
+	{3, aim("leave servers behind, and let one of them act", combine)},
 }
 
 // aim returns a move that begins in a working cluster, with its leader and another voter. The next moves inherit its

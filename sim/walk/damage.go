@@ -79,6 +79,9 @@ func (w *world) reachesState(c raft.Configuration) bool {
 	}
 	return slices.ContainsFunc(c.Servers, func(member raft.Server) bool {
 		holder := w.Server(member.ID)
+		if holder.Node == nil || w.minority.has(holder) {
+			return false
+		}
 		index := holder.Applied()
 		if !holder.HasState() || runsEmpty(holder) {
 			if index = holder.Spare(); index == 0 || index+1 < holder.Node.Status().FirstIndex {
@@ -88,8 +91,11 @@ func (w *world) reachesState(c raft.Configuration) bool {
 		// A holder without a vote needs a commit for its promotion, before any server can get a snapshot.
 		votes := member.Suffrage == raft.Voter && !runsEmpty(holder)
 		return w.isQuorum(c, func(s *rafttest.Server) bool {
+			if !w.hasLog(s) {
+				return false
+			}
 			log := s.Node.Status()
-			return !runsEmpty(s) && log.FirstIndex <= index+1 && (votes || log.CommitIndex >= index)
+			return log.FirstIndex <= index+1 && (votes || log.CommitIndex >= index)
 		})
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"concord/internal/invariant"
+	"concord/internal/prng"
 	"concord/raft"
 	"concord/raft/rafttest"
 )
@@ -34,35 +35,19 @@ func (w *world) endFaults() {
 	w.held = nil
 }
 
-// heal ends all faults. Then all members must apply a new entry.
-func (w *world) heal() {
+// heal ends all faults. Then all members must apply a new entry, and serve a read.
+func (w *world) heal(r *prng.Rand) {
 	w.endFaults()
-	// This undoes the retiming. Without pre-votes, a server with a short log and half the timeout of the
-	// others would restart their timers for ever.
+	wereDown := slices.DeleteFunc(w.allBut(), func(s *rafttest.Server) bool { return s.Node != nil })
 	for _, s := range w.Servers {
-		cfg := w.configs[s.ID]
-		cfg.ElectionTimeout *= 2
-		w.repair(s)
-		w.retime(s, cfg)
-		w.after(s)
+		w.restore(s)
 	}
-	var goal uint64
-	patience := w.patience()
-	err := errors.New("there is no leader")
-	for start := w.Now; err != nil && w.Now < start+patience; {
-		for range 16 {
-			w.Now += eventTime
-			w.event()
-		}
-		if l := w.Leader(); l != nil {
-			err = w.reach(l, &goal)
-			w.after(l)
-		}
-		if w.Now >= start+stallTime && w.mayStall() {
-			err = nil
-		}
+	if r.Chance(1, 2) {
+		w.workWithoutMinority(r, wereDown)
 	}
-	invariant.Check(err == nil, "Progress: after %v without faults, %v", patience, err)
+	if w.demandProgress("without faults") {
+		w.progress.Healed++
+	}
 	w.CheckLogMatching()
 	for _, s := range w.Servers {
 		garbage := s.Node.Status().Garbage
@@ -70,22 +55,72 @@ func (w *world) heal() {
 	}
 }
 
-// reach does what an operator and a client would, and tells what is missing. goal is the index of the client's entry.
-func (w *world) reach(l *rafttest.Server, goal *uint64) (err error) {
+// restore also undoes the retiming. Without pre-votes, a server with a short log and half the timeout of the others
+// would restart their timers for ever.
+func (w *world) restore(s *rafttest.Server) {
+	cfg := w.configs[s.ID]
+	cfg.ElectionTimeout *= 2
+	w.repair(s)
+	w.retime(s, cfg)
+	w.after(s)
+}
+
+// goal is what a client waits for at the end of a walk.
+type goal struct {
+	entry     uint64        // the index of its entry
+	firstRead uint64        // the serial from which on a read counts
+	asksAt    time.Duration // when it repeats the reads that have had no success
+}
+
+// demandProgress fails the walk if the servers that run do not reach a goal. It returns false if they may stall.
+func (w *world) demandProgress(condition string) bool {
+	g, patience := goal{firstRead: w.serial + 1}, w.patience()
+	err := errors.New("there is no leader")
+	for start := w.Now; err != nil && w.Now < start+patience; {
+		for range 16 {
+			w.Now += eventTime
+			w.event()
+		}
+		if l := w.Leader(); l != nil {
+			err = w.reach(l, &g)
+			w.after(l)
+		}
+		if err != nil && w.Now >= start+stallTime && w.mayStall() {
+			return false
+		}
+	}
+	invariant.Check(err == nil, "Progress: after %v %s, %v", patience, condition, err)
+	return true
+}
+
+// reach does what an operator and a client would, and tells what is missing.
+func (w *world) reach(l *rafttest.Server, g *goal) (err error) {
 	w.demoteLostVoter(l)
 	w.findSuccessor(l)
-	if *goal == 0 || *goal > l.Node.LastIndex() {
-		l.Do(func(n *raft.Node) { *goal, _, err = n.Propose(l.Now(), []byte("last")) })
+	if g.entry == 0 || g.entry > l.Node.LastIndex() {
+		l.Do(func(n *raft.Node) { g.entry, _, err = n.Propose(l.Now(), []byte("last")) })
 		if err != nil {
 			return fmt.Errorf("%s refuses a proposal: %w", l.ID, err)
 		}
 	}
+	var unserved group
 	for _, member := range l.Node.Status().Config.Servers {
-		if applied := w.Server(member.ID).Applied(); applied < *goal && !w.staysEmpty(l, member.ID) {
-			return fmt.Errorf("%s has applied only %d of the %d entries of %s", member.ID, applied, *goal, l.ID)
+		switch s := w.Server(member.ID); {
+		case s.Node == nil || w.staysEmpty(l, s.ID):
+		case s.Applied() < g.entry:
+			return fmt.Errorf("%s has applied only %d of the %d entries of %s", s.ID, s.Applied(), g.entry, l.ID)
+		case w.served[s.ID] < g.firstRead:
+			unserved = append(unserved, s)
 		}
 	}
-	return nil
+	if len(unserved) == 0 {
+		return nil
+	}
+	if w.Now >= g.asksAt {
+		g.asksAt = w.Now + w.cfg.ElectionTimeout
+		w.do(read, unserved...)
+	}
+	return fmt.Errorf("no read succeeds at %s", unserved[0].ID)
 }
 
 // staysEmpty tells whether the quorums forbid the demotion with which a refill begins, as weighted votes can. The fault
@@ -103,20 +138,28 @@ func (w *world) mayStall() bool {
 	return w.cfg.Without&guards == guards && len(w.changed) > 0 || w.lostQuorum()
 }
 
-// lostQuorum tells whether too many disks are lost for the fault model's promise of progress. That needs a quorum in
+// lostQuorum tells whether too many servers are lost for the fault model's promise of progress. That needs a quorum in
 // the committed configuration, and in each that may still be committed because its log has all committed entries.
 func (w *world) lostQuorum() bool {
 	committed := raft.Position{Index: w.committed, Term: w.committedTerm}
 	return !w.hasQuorum(w.committedConfig) || slices.ContainsFunc(w.Servers, func(s *rafttest.Server) bool {
+		if s.Node == nil {
+			return false
+		}
 		status := s.Node.Status()
 		last := raft.Position{Index: status.LastIndex, Term: status.LastTerm}
 		return !runsEmpty(s) && !last.Before(committed) && !w.hasQuorum(status.Config)
 	})
 }
 
-// hasQuorum tells whether the voters that are not empty are a quorum, and can get a state.
+// hasQuorum tells whether the voters that run with a log are a quorum, and can get a state.
 func (w *world) hasQuorum(c raft.Configuration) bool {
-	return w.isQuorum(c, func(s *rafttest.Server) bool { return !runsEmpty(s) }) && w.reachesState(c)
+	return w.isQuorum(c, w.hasLog) && w.reachesState(c)
+}
+
+// hasLog tells whether a server runs, and is not empty.
+func (w *world) hasLog(s *rafttest.Server) bool {
+	return s.Node != nil && !runsEmpty(s) && !w.minority.has(s)
 }
 
 // isQuorum tells whether the voters that count can both elect and commit.

@@ -12,6 +12,8 @@ type network struct {
 	traps  []trap
 	held   []held
 	counts map[raft.ID]*counts
+	// lastType is the highest type of message that a trap can catch. It grows if a variant sends a new type.
+	lastType raft.MessageType
 
 	cut     map[link]bool
 	stalls  bool // cut links keep their messages, as TCP does
@@ -57,7 +59,7 @@ type held struct {
 func (w *world) setTrap() {
 	r := &w.rand
 	w.traps = append(w.traps, trap{
-		catches: raft.MsgPreVote + raft.MessageType(r.IntN(int(raft.MsgReadIndexReply-raft.MsgPreVote)+1)),
+		catches: raft.MsgPreVote + raft.MessageType(r.IntN(int(w.lastType-raft.MsgPreVote)+1)),
 		left:    1 + r.IntN(4), copies: r.Chance(1, 2), until: turn(r.IntN(int(turns))), times: oneOf(r, 1, 1, 2, 3),
 	})
 }
@@ -100,6 +102,7 @@ func (w *world) release(s *rafttest.Server) {
 }
 
 func (w *world) deliver(i int) {
+	w.lastType = max(w.lastType, w.Network[i].Type)
 	switch from, to := w.Network[i].From, w.Network[i].To; {
 	case w.delays != nil && w.delays(&w.Network[i]):
 		w.delayed = append(w.delayed, w.Hold(i))

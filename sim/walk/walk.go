@@ -4,7 +4,7 @@
 // A seed decides the cluster, its settings, and which kinds of moves the walk has at all. Leaving kinds out lets the
 // others go further (Groce et al.: "Swarm Testing", ISSTA 2012). The judge checks each step, and the properties of
 // figure 3 of the paper and the freshness of reads are checked too. In the end all faults stop, and the cluster must
-// work again.
+// commit an entry and serve a read at each member. In half of the seeds it must first do so while a minority stays down.
 //
 // The first walk of a seed draws its moves blindly, because nothing else was faster. Of 7 runs that each hunted 52 planted
 // bugs of raft, the median took 5.4 s of CPU time (4.3 to 7.8). With the scheduler PCT it took 5.8 s (4.0 to 8.6).
@@ -21,8 +21,10 @@
 //	steer.go    what steered moves are made of
 //	aim.go      the steered moves
 //	depose.go   the one for leases and reads
+//	combine.go  the one that leads from one situation into another
 //	variant.go  settings for single servers
 //	heal.go     the end of a walk
+//	minority.go the end without some servers
 package walk
 
 import (
@@ -59,6 +61,8 @@ type Walk struct {
 	Tally *spec.Tally
 	// Situations, if set, counts those that the walk reaches.
 	Situations *situation.Tally
+	// Progress, if set, counts under which failures the cluster has made progress.
+	Progress *ProgressTally
 	// Recorder, if set, gets the events.
 	Recorder *trace.Recorder
 }
@@ -119,7 +123,7 @@ func (walk Walk) Run() (failure *Failure) {
 		begun++
 		w.move(seed)
 	}
-	w.heal()
+	w.heal(prng.New(walk.Seed).Fork("minority"))
 	return nil
 }
 
@@ -132,14 +136,14 @@ func classify(p any) (name, message string) {
 		if name, message, named := strings.Cut(v.Message, ": "); named && name[0] >= 'A' && name[0] <= 'Z' {
 			return strings.ToLower(name), message
 		}
-		return Core, v.Message
+		return Core, invariant.Describe(v.Message)
 	}
-	return Core, fmt.Sprint(p)
+	return Core, invariant.Describe(p)
 }
 
 // Shrink returns a walk with as few of the moves as will still violate the invariant of the failure.
 func (walk Walk) Shrink(f *Failure) Walk {
-	walk.Moves, walk.Tally, walk.Situations, walk.Recorder = walk.Moves[:f.Moves], nil, nil, nil
+	walk.Moves, walk.Tally, walk.Situations, walk.Progress, walk.Recorder = walk.Moves[:f.Moves], nil, nil, nil, nil
 	virtual.Minimize(walk.Moves, func(moves []uint64) bool {
 		shorter := walk
 		shorter.Moves = moves

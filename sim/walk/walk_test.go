@@ -111,3 +111,31 @@ func TestTrapHoldsACopyUntilTheNextRead(t *testing.T) {
 	require.Equal(t, raft.MsgReadIndexReply, w.Network[0].Type)
 	require.Equal(t, first, w.Network[0].ReadID)
 }
+
+func TestAPanicNamesItsPlace(t *testing.T) {
+	_, f := sabotage(t, false, func(w *world) { _ = w.Servers[maxServers] })
+	require.Regexp(t, `index out of range .*, at \S*walk_test.go:\d+, from \S*world.go`, f.Message)
+}
+
+// waitForAll lets no server do its work while any other is down in the end.
+func waitForAll(w *world) { w.Lazy = func() bool { return len(w.minority) > 0 } }
+
+func TestAClusterThatNeedsEachServerFails(t *testing.T) {
+	_, f := sabotage(t, false, waitForAll)
+	require.NotNil(t, f)
+	require.Equal(t, Progress, f.Invariant)
+	require.Regexp(t, `with only \[[a-h ]+\] down`, f.Message)
+}
+
+func TestWalksCountUnderWhichFailuresTheyMadeProgress(t *testing.T) {
+	var majority, everyone ProgressTally
+	for seed := range uint64(30) {
+		w := Walk{Seed: seed, Quorums: raft.Majority{}, Progress: &majority}
+		require.Nil(t, w.Run())
+		w.Quorums, w.Progress = raft.Flexible{Election: 3, Commit: 5}, &everyone
+		require.Nil(t, w.Run())
+	}
+	require.Equal(t, 30, majority.Healed)
+	require.Positive(t, majority.MinorityDown)
+	require.Equal(t, ProgressTally{Healed: 30}, everyone, "these quorums need all five voters")
+}

@@ -1,6 +1,7 @@
 package walk
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ type world struct {
 	*rafttest.Cluster
 	recorder *trace.Recorder
 	safety   running.Checker
+	progress *ProgressTally
 	variant  variant.Variant
 	configs  map[raft.ID]raft.Config // of the servers, with the settings of the variant
 
@@ -44,10 +46,12 @@ type world struct {
 	changed     map[raft.ID]bool // the servers that a change of the configuration was about
 	wiped       *rafttest.Server // that has lost its disk last
 	disksToLose int
+	minority    group // that stays down in the end
 
-	serial    uint64            // of the last read or proposal
-	committed uint64            // the highest commit index so far
-	reads     map[uint64]uint64 // for each read under way, committed when it began
+	serial    uint64             // of the last read or proposal
+	committed uint64             // the highest commit index so far
+	reads     map[uint64]uint64  // for each read under way, committed when it began
+	served    map[raft.ID]uint64 // the serial of each server's last read that has succeeded
 
 	committedTerm   uint64 // of the entry at committed
 	committedConfig raft.Configuration
@@ -63,8 +67,9 @@ func newWorld(walk Walk) *world {
 	w := &world{cfg: drawConfig(r), menu: drawMenu(r), recorder: walk.Recorder, rand: *r.Fork("start"),
 		voters: oneOf(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5), nonvoters: oneOf(r, 0, 0, 1), spares: oneOf(r, 0, 0, 1, 2),
 		compacts: r.Chance(1, 3), twoDisks: r.Chance(1, 2),
-		network: network{counts: map[raft.ID]*counts{}, cut: map[link]bool{}},
-		changed: map[raft.ID]bool{}, reads: map[uint64]uint64{}}
+		network: network{counts: map[raft.ID]*counts{}, cut: map[link]bool{}, lastType: raft.MsgReadIndexReply},
+		changed: map[raft.ID]bool{}, reads: map[uint64]uint64{}, served: map[raft.ID]uint64{},
+		progress: cmp.Or(walk.Progress, &ProgressTally{})}
 	if w.voters > 3 && r.Chance(1, 8) {
 		w.cfg.Quorums = raft.Flexible{Election: w.voters - 1, Commit: 2}
 	}
@@ -245,7 +250,9 @@ func (w *world) checkReads(s *rafttest.Server) {
 			invariant.Check(false, "Fresh Reads: %s reads at %d, but %d was committed before the read began",
 				s.ID, r.Index, floor)
 		}
-		delete(w.reads, r.ID)
+		if delete(w.reads, r.ID); r.Err == nil {
+			w.served[s.ID] = max(w.served[s.ID], r.ID)
+		}
 	}
 	s.Reads = s.Reads[:0]
 }

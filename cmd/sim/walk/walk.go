@@ -39,8 +39,8 @@ const usage = `Usage: {program} walk [options]
 
       $ go run ./cmd/{program} walk -set prevote=on,a.max-inflight=1 -without=vote-is-due
 
-Exit codes: 0 every property held, 1 a safety property was violated, 2 bad usage, 3 a node panicked, 4 a healed cluster
-did not work again.
+Exit codes: 0 every property held, 1 a safety property was violated, 2 bad usage, 3 a node panicked, 4 the cluster did not
+work again, with all servers or while a minority was down.
 
 Options:
 `
@@ -60,6 +60,7 @@ type command struct {
 	sizes      arguments.Sizes
 	tally      spec.Tally
 	situations situation.Tally
+	progress   walk.ProgressTally
 	out        io.Writer
 }
 
@@ -126,6 +127,7 @@ func run(args []string, out io.Writer) int {
 
 func (c *command) walk(seed uint64) walk.Walk {
 	w := walk.New(seed)
+	w.Progress = &c.progress
 	if w.Unjudged, w.Damage, w.Variant = c.unjudged, c.damage, c.variant; c.coverage {
 		w.Tally = &c.tally
 	}
@@ -170,8 +172,8 @@ func (c *command) many() (code int) {
 	if failed == 0 {
 		c.printSituations()
 	}
-	fmt.Fprintf(c.out, "%d walks from seed %d, %d failed, %v\n", taken, c.from, failed,
-		time.Since(began).Round(time.Millisecond))
+	fmt.Fprintf(c.out, "%d walks from seed %d, %d failed, %v; %v\n", taken, c.from, failed,
+		time.Since(began).Round(time.Millisecond), c.progress)
 	return code
 }
 
@@ -185,7 +187,7 @@ func (c *command) one() (code int) {
 		fmt.Fprintf(c.out, "shrunk from %d moves to %d: %v\n", f.Moves, len(w.Moves), w.Run())
 	} else {
 		c.printSituations()
-		fmt.Fprintf(c.out, "seed %d: all properties hold\n", c.seed)
+		fmt.Fprintf(c.out, "seed %d: all properties hold; %v\n", c.seed, c.progress)
 	}
 	w.Tally, w.Situations, w.Recorder = nil, nil, &trace.Recorder{}
 	_ = w.Run() // it fails as above
