@@ -35,6 +35,8 @@ import (
 //   - catch-up: a server that is behind makes progress, and becomes a voter.
 //   - replicas: a secondary datacenter has the primary's records. A quarter of the seeds have a secondary.
 //
+// One check has no deadline. By "kept status", a check that is registered again at its agent keeps its status.
+//
 // CheckQuorum deposes a leader before half of its voters count as dead. So a quarter of the seeds run without that rule,
 // for the engine's check "autopilot".
 var upkeepSuite = &suite{
@@ -49,8 +51,9 @@ var upkeepSuite = &suite{
 	configure: (*Host).configureUpkeep,
 	untilBusy: untilNextRound,
 	promises: map[string]promise{
-		"expiry": {Liveness, "Whatever has a TTL expires in a bounded time, also if the first attempt is refused."},
-		"duties": {Liveness, "A leader soon completes each of its duties, also if its reads and writes have failed."},
+		"kept status": {Correctness, "A check that is registered again keeps its status."},
+		"expiry":      {Liveness, "Whatever has a TTL expires in a bounded time, also if the first attempt is refused."},
+		"duties":      {Liveness, "A leader soon completes each of its duties, also if its reads and writes have failed."},
 		"anti-entropy": {Liveness, "The catalog soon has an agent's node, services and checks as the agent has them, " +
 			"whatever others have changed."},
 		"catch-up": {Liveness, "A server that is behind catches up and becomes a voter, also after failed attempts."},

@@ -53,7 +53,14 @@ func (x *deployer) deploy(now time.Duration, a *local.State) error {
 		check.TTL, check.DeregisterCriticalServiceAfter = agentInterval, pick(r, 0, agentInterval)
 	}
 	_, hasApp := a.Service(app)
-	_, hasCheck := a.Check(check.ID)
+	before, hasCheck := a.Check(check.ID)
+	keepsStatus := func(err error) error {
+		if now, _ := a.Check(check.ID); hasCheck && err == nil && now.Check.Status != before.Check.Status {
+			x.w.fail("kept status", "a new registration at %s has made the check %s %s, which was %s", x.host.name, check.ID,
+				now.Check.Status, before.Check.Status)
+		}
+		return err
+	}
 	switch n := r.IntN(10); {
 	case n == 0 && hasApp:
 		return a.RemoveService(now, app)
@@ -65,11 +72,11 @@ func (x *deployer) deploy(now time.Duration, a *local.State) error {
 	case n < 7 && hasCheck:
 		return a.SetTTL(now, check.ID, pick(r, statuses...), version)
 	case check.ID == app || !hasApp:
-		return a.AddService(now, local.ServiceDefinition{ID: app, Name: "local", Tags: []string{version},
-			EnableTagOverride: r.Chance(1, 4), Checks: []local.CheckDefinition{check}})
+		return keepsStatus(a.AddService(now, local.ServiceDefinition{ID: app, Name: "local", Tags: []string{version},
+			EnableTagOverride: r.Chance(1, 4), Checks: []local.CheckDefinition{check}}))
 	}
 	check.ServiceID = pick(r, "", "", app)
-	return a.AddCheck(now, check)
+	return keepsStatus(a.AddCheck(now, check))
 }
 
 // interference deletes one of the agent's records, changes one field of it, or adds a record that the agent lacks.

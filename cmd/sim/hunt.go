@@ -12,10 +12,10 @@ import (
 	"concord/sim/variant"
 )
 
-// presetsByCost is ordered by the CPU time of the first two seeds, which ranges from 0.2 to 6 s. It only orders: a
-// preset that it lacks comes first.
-var presetsByCost = strings.Fields(`procedures starts turnover swarm lite upgrade survivor locks ailing usurper lists late
-	damage disks calm restore clusters liveness overload foreign real torture wan scale tokens upkeep fleet`)
+// presetsByYield puts next the preset whose first seed executes most new statements of the product for its CPU time, as
+// measured with go build -cover. It only orders: a preset that it lacks comes first.
+var presetsByYield = strings.Fields(`starts upgrade swarm lists damage restore turnover real foreign survivor upkeep clusters
+	overload procedures tokens wan ailing locks usurper liveness fleet disks torture late scale calm lite`)
 
 // swarmSeeds is how many a round has of swarm, because each of them lacks half of the faults. Other presets get one.
 const swarmSeeds = 8
@@ -31,7 +31,7 @@ func agents() hunt.Engine {
 // planPresets gives each preset a seed before any gets a second one.
 func planPresets(r hunt.Round) []hunt.Run {
 	presets := sim.Presets()
-	slices.SortStableFunc(presets, func(a, b string) int { return slices.Index(presetsByCost, a) - slices.Index(presetsByCost, b) })
+	slices.SortStableFunc(presets, func(a, b string) int { return slices.Index(presetsByYield, a) - slices.Index(presetsByYield, b) })
 	var first, further []hunt.Run
 	for _, preset := range presets {
 		seeds := r.Seeds(1)

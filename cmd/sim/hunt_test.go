@@ -13,7 +13,7 @@ import (
 )
 
 func TestEachRoundOfAHuntBeginsWithFreshSeedsOfAllPresets(t *testing.T) {
-	require.Subset(t, sim.Presets(), presetsByCost)
+	require.Subset(t, sim.Presets(), presetsByYield)
 	var seen []string
 	for number := range 3 {
 		var presets []string

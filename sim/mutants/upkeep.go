@@ -4,6 +4,9 @@ const pilotFile = "node/server_autopilot.go"
 
 // upkeep has bugs in the catalog's indexes and conditions, and in the work that leaders and agents do by themselves.
 var upkeep = []Mutant{
+	{Name: "registration-resets-check", What: "a check loses its status when it is registered again", Preset: "upkeep",
+		File: "node/local/inherit.go", Old: "inherits := p != nil && p.def.ID == c.def.ID",
+		New: "inherits := p != nil && p.def.ID == c.def.ID && l.beforeReload != nil"},
 	{Name: "node-update-keeps-index", What: "a change of a node leaves the indexes of its services", Preset: "upkeep",
 		File: "catalog/node.go", Old: "	if plan.current == nil {\n		return // it has no",
 		New: "	if plan.current == nil || len(a.nodeServices(part)) > 0 {\n		return // it has no"},

@@ -75,7 +75,7 @@ func planWalks(r Round) (runs []Run) {
 
 func take(w walk.Walk) (o Outcome) {
 	o.Applied = appliedTo(w.Servers(), w.Variant)
-	w.Situations = &o.Situations
+	w.Situations, w.Progress = &o.Situations, &o.Progress
 	if f := w.Run(); f != nil {
 		o.Failure = f
 	}
@@ -105,7 +105,7 @@ func planSearches(r Round, scenarios []explore.Scenario, protocol Vocabulary,
 		applied := appliedTo(len(nodes), v)
 		v.Settings = withoutOverridden(v.Settings.For(nodes...))
 		varied, misfit := vary(sc, v)
-		runs = append(runs, Run{Kind: sc.Name, Flags: "-scenario=" + sc.Name + v.Flags(),
+		runs = append(runs, Run{Kind: sc.Name, Flags: "-scenario=" + sc.Name + v.Flags(), Unvaried: isEmpty(applied),
 			Check: func() error { return misfit },
 			Do: func(ctx context.Context) Outcome {
 				o := searchUpTo(ctx, varied, uint64(firstViews)<<min(2*r.Number, 32))

@@ -9,6 +9,7 @@ import (
 
 	"concord/sim/situation"
 	"concord/sim/variant"
+	"concord/sim/walk"
 )
 
 // coverage is what a hunt has tried. Only a run that has finished is counted.
@@ -16,6 +17,7 @@ type coverage struct {
 	engines    []*engineCoverage
 	variant    variant.Variant
 	situations situation.Tally
+	progress   walk.ProgressTally
 	took, cpu  time.Duration
 	abandoned  string // a line about the runs that were under way in the end
 }
@@ -71,6 +73,7 @@ func (c *coverage) add(j *job) {
 	k.runs++
 	k.exhausted, k.closed = k.exhausted || j.Exhausted, k.closed || j.Exhausted || j.OutOfMemory
 	c.situations.Add(j.Situations)
+	c.progress.Add(j.Progress)
 	for _, flag := range flagsOf(j.Applied) {
 		e.applied[flag]++
 	}
@@ -88,10 +91,11 @@ func flagsOf(v variant.Variant) (flags []string) {
 	return slices.Compact(flags)
 }
 
-// untried names the engines, settings and waivers that no run has had.
+// untried names the engines, settings and waivers that no run has had. The verdict on a variant needs no engine that
+// ignores the variant.
 func (c *coverage) untried() (names []string) {
 	for _, e := range c.engines {
-		if e.runs == 0 {
+		if e.runs == 0 && !e.ignores(c.variant) {
 			names = append(names, "the "+e.Name)
 		}
 	}
@@ -121,6 +125,9 @@ func (c *coverage) String() string {
 	text := fmt.Sprintf("covered in %v, with %v of CPU time:\n", rounded(c.took), rounded(c.cpu))
 	for _, e := range c.engines {
 		text += e.String()
+	}
+	if c.progress != (walk.ProgressTally{}) {
+		text += c.progress.String() + "\n"
 	}
 	for _, flag := range flagsOf(c.variant) {
 		text += fmt.Sprintf("runs with %s: %s\n", flag, cmp.Or(c.runsWith(flag), "none"))

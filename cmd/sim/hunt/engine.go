@@ -7,6 +7,7 @@ import (
 	"concord/internal/setting"
 	"concord/sim/situation"
 	"concord/sim/variant"
+	"concord/sim/walk"
 	"concord/spec"
 )
 
@@ -48,6 +49,11 @@ func (v Vocabulary) partOf(all variant.Variant) variant.Variant {
 	}
 }
 
+// ignores tells whether there is a variant, and none of it is in the vocabulary.
+func (v Vocabulary) ignores(all variant.Variant) bool { return !isEmpty(all) && isEmpty(v.partOf(all)) }
+
+func isEmpty(v variant.Variant) bool { return len(v.Settings)+len(v.Waived) == 0 }
+
 // Round is one turn of an engine.
 type Round struct {
 	Number int    // from 0
@@ -70,6 +76,8 @@ type Run struct {
 	Kind string
 	// Flags make the engine's command repeat the run. None of them has a space.
 	Flags string
+	// Unvaried tells that none of the round's settings and waivers concerns the run.
+	Unvaried bool
 	// Check tells why the settings do not fit the run, which is then skipped.
 	Check func() error
 	// Do makes the run. Nobody waits for it once ctx is done.
@@ -84,6 +92,7 @@ type Outcome struct {
 	// Applied has the settings that some node got, and the waivers of the protocols that ran.
 	Applied    variant.Variant
 	Situations situation.Tally
+	Progress   walk.ProgressTally
 	// Exhausted tells that a search has come to its end, and OutOfMemory that it never will. Neither is run again.
 	Exhausted, OutOfMemory bool
 }

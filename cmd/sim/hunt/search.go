@@ -44,15 +44,24 @@ func (j *job) work(ctx context.Context, done chan<- *job) {
 	}
 }
 
-// jobs yields the runs of all rounds. It has no end, because seeds have none.
+// jobs yields the runs of all rounds. It has no end, because seeds have none. The runs that the variant cannot affect
+// come last in their round.
 func (h *hunt) jobs(yield func(*job) bool) {
 	for number := 0; ; number++ {
+		var first, last []*job
 		for i := range h.engines {
 			e := &h.engines[i]
 			for _, r := range h.round(e, number) {
-				if !h.covered.kindOf(e, r).closed && !yield(&job{Run: r, engine: e, began: time.Now()}) {
-					return
+				if j := (&job{Run: r, engine: e}); e.ignores(h.variant) || r.Unvaried && !isEmpty(h.variant) {
+					last = append(last, j)
+				} else {
+					first = append(first, j)
 				}
+			}
+		}
+		for _, j := range append(first, last...) {
+			if j.began = time.Now(); !h.covered.kindOf(j.engine, j.Run).closed && !yield(j) {
+				return
 			}
 		}
 	}
