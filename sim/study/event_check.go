@@ -62,6 +62,8 @@ func (all Events) check(e Event, in Scope) error {
 		return fmt.Errorf("the run ends at %s: choose an earlier time, or raise duration", inSeconds(in.Duration))
 	case e.Time.Max > MaxDuration:
 		return fmt.Errorf("its value may be at most %gh", MaxDuration.Hours())
+	case e.Verb == Restart && e.NamesCurrentLeader():
+		return errors.New("the current leader is never down: let its crash end with for")
 	case e.Verb == Restart && !slices.ContainsFunc(all, stops):
 		return errors.New("no host is down by then: crash or kill it first")
 	case e.Who == e.To && len(e.Who.Hosts(min(in.Hosts, MaxOccurrences), Roles{Follower: 1})) == 1:

@@ -15,6 +15,8 @@ type Stage struct {
 	Net   *virtual.Network
 	Hosts int
 	Roles Roles
+	// Leader returns the host that leads now, or -1. It is nil if the cluster has no roles.
+	Leader func() int
 	// Do carries out a crash, kill, restart, join or update, and tells whether it could. It is never asked to stop a host
 	// that it has stopped, or to restart another one.
 	Do func(v Verb, host int) (effect bool)
@@ -39,6 +41,9 @@ type act struct {
 	// begun counts its occurrences, and missed those that found no host to act on.
 	begun, missed int
 	diskUsed      bool
+	hitBefore     bool // the links of an earlier occurrence have changed a message's fate
+	foundNoLeader bool
+	hitDeposed    bool // it has meant the leader of time zero while another host led
 }
 
 // step is the beginning or the end of an act. Those of one time run by their order: first the ends, and then the
@@ -52,11 +57,9 @@ type step struct {
 func (all Events) Play(on Stage) *Player {
 	p := &Player{stage: on, events: all, due: map[time.Duration][]step{}, down: map[int]time.Duration{}}
 	for i, e := range all {
-		a := &act{Event: e, place: i, hosts: e.Who.Hosts(on.Hosts, on.Roles)}
-		if p.acts = append(p.acts, a); verbs[e.Verb].links {
-			a.links = &virtual.Impairment{From: e.Who.set(on.Hosts, on.Roles), To: e.peers().set(on.Hosts, on.Roles),
-				OneWay: e.OneWay, Cut: e.Verb == Cut, Delay: e.Time.Span, LossPPM: e.Loss.ppm()}
-		}
+		a := &act{Event: e, place: i}
+		a.cast(on.Hosts, on.Roles)
+		p.acts = append(p.acts, a)
 		if e.At == 0 {
 			p.begin(a)
 		} else {
@@ -64,6 +67,31 @@ func (all Events) Play(on Stage) *Player {
 		}
 	}
 	return p
+}
+
+// cast finds the hosts and the links of an act.
+func (a *act) cast(hosts int, r Roles) {
+	if a.hosts = a.Who.Hosts(hosts, r); verbs[a.Verb].links {
+		a.hitBefore = a.hitBefore || a.links != nil && a.links.Hit
+		a.links = &virtual.Impairment{From: a.Who.set(hosts, r), To: a.peers().set(hosts, r), OneWay: a.OneWay,
+			Cut: a.Verb == Cut, Delay: a.Time.Span, LossPPM: a.Loss.ppm()}
+	}
+}
+
+// followLeader is called as an act begins. An occurrence has ended before the next one begins, so it keeps its hosts.
+func (p *Player) followLeader(a *act) {
+	if p.stage.Leader == nil {
+		return
+	}
+	roles := p.stage.Roles
+	if roles.Current = p.stage.Leader(); a.NamesCurrentLeader() {
+		if a.cast(p.stage.Hosts, roles); roles.Current < 0 {
+			a.foundNoLeader = true
+		}
+	}
+	if a.NamesFirstLeader() && a.Verb != Restart && roles.Current >= 0 && roles.Current != roles.Leader {
+		a.hitDeposed = true
+	}
 }
 
 func (p *Player) after(d time.Duration, s step) {
@@ -82,6 +110,7 @@ func (p *Player) after(d time.Duration, s step) {
 
 func (p *Player) begin(a *act) {
 	a.begun++
+	p.followLeader(a)
 	if end := p.apply(a); a.For > 0 {
 		p.after(a.For, step{-1, end})
 	}
@@ -152,6 +181,10 @@ func (p *Player) Disk(host int, usual Span) Span {
 func (p *Player) Report(r *Result) {
 	r.Marks = p.events
 	for _, a := range p.acts {
+		if a.hitDeposed {
+			r.Warn("In the event '%v', leader meant the leader of time zero, but another host led by then. "+
+				"Write current-leader for the leader of the moment.", a.Event)
+		}
 		if flaw := a.flaw(); flaw != "" {
 			r.Warn("The event '%v' %s.", a.Event, flaw)
 		}
@@ -163,7 +196,9 @@ func (a *act) flaw() string {
 	switch {
 	case a.begun == 0:
 		return "had no effect: the run had ended"
-	case a.links != nil && !a.links.Hit:
+	case a.foundNoLeader:
+		return "began while nobody led, so current-leader named no host"
+	case a.links != nil && !a.links.Hit && !a.hitBefore:
 		return "had no effect: it changed the fate of no message"
 	case a.Verb == Disk && !a.diskUsed:
 		return "had no effect: it changed no operation of a disk"

@@ -126,7 +126,7 @@ func play(t *testing.T, text string) *show {
 	t.Helper()
 	events, err := checked(text, anyEvent)
 	require.NoError(t, err)
-	s := &show{Stage: Stage{Time: virtual.NewTimeline(), Hosts: 4, Roles: Roles{2, 1}}}
+	s := &show{Stage: Stage{Time: virtual.NewTimeline(), Hosts: 4, Roles: Roles{Leader: 2, Follower: 1}}}
 	s.Net = virtual.NewNetwork(s.Time, prng.New(1))
 	s.Do = func(v Verb, host int) bool {
 		s.done = append(s.done, fmt.Sprint(s.Time.Now()-time.Minute, " ", v, " ", host))

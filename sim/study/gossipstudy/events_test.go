@@ -149,3 +149,21 @@ func TestEventsThatAreRefused(t *testing.T) {
 		assert.ErrorContains(t, err, c.want, c)
 	}
 }
+
+// Suspects are still listed as the cut ends, and their suspicions time out just after it.
+func TestAPoolThatPartsAgainHasNotRecovered(t *testing.T) {
+	t.Parallel()
+	const cut = "0s cut even/odd for 7s"
+	lost := play(t, "preset=swim members=32 duration=40s", cut)
+	require.Less(t, lost.Values["stay"], 32.0)
+	assert.Equal(t, study.Never, lost.Values["recovery"])
+	assert.Equal(t, study.Never, play(t, "preset=swim members=32 duration=7.1s", cut).Values["recovery"], "it is too early to tell")
+
+	setup, err := setupOf("preset=lifeguard members=32 scenario=partition cut=8s", "")
+	require.NoError(t, err)
+	late, err := setup.Run(2)
+	require.NoError(t, err)
+	require.Positive(t, late.Values["false-positives"])
+	assert.Greater(t, late.Values["recovery"], 0.05)
+	assert.Less(t, late.Values["recovery"], study.Never)
+}

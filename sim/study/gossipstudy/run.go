@@ -140,32 +140,3 @@ func (r *run) await(ok func() bool) bool {
 	}
 	return false
 }
-
-// awaitRecovery measures how long the pool takes to unite after the last fault has ended.
-func (r *run) awaitRecovery() {
-	repaired := r.began + r.lastRepair()
-	if repaired == r.began || repaired >= r.end {
-		return
-	}
-	r.runUntil(repaired)
-	r.Values["recovery"] = study.Never
-	if r.await(r.united) {
-		r.Values["recovery"] = (r.w.Now() - repaired).Seconds()
-	}
-}
-
-// united tells whether all members that should be healthy run, and list each other.
-func (r *run) united() bool {
-	healthy := r.present(r.w.Hosts[r.Slow:])
-	if slices.ContainsFunc(healthy, func(h *pool.Host) bool { return !h.Up() || h.Pool.NumAlive() < len(healthy) }) {
-		return false
-	}
-	for _, h := range healthy {
-		for _, other := range healthy {
-			if m, _ := h.Pool.Member(other.Name()); !m.State.IsLive() {
-				return false
-			}
-		}
-	}
-	return true
-}

@@ -6,6 +6,7 @@
 //	effect.go    which settings can matter in which run
 //	scenario.go  the events that each scenario stands for
 //	run.go       the steps of a run
+//	recovery.go  how long the pool takes to unite after a fault
 //	member.go    what events do to a member
 //	news.go      how long an update or a failure takes to be known
 //	series.go    the measures over time
@@ -87,7 +88,7 @@ var Subject = &study.Subject{
 		{Name: "detection-periods", About: "the same in whole periods, as SWIM's formula counts them"},
 		{Name: "first-failed", Unit: "s", About: "failure, crash, kill: until a healthy member first declares it failed"},
 		{Name: "all-failed", Unit: "s", About: "failure, crash, kill: until all healthy members have"},
-		{Name: "recovery", Unit: "s", About: "from the last end of a fault until all healthy members list each other"},
+		{Name: "recovery", Unit: "s", About: "from the last end of a fault until all healthy members list each other for good"},
 		{Name: "stay", Unit: "members", About: "running members that nobody ever declared failed"},
 		{Name: "false-positives", About: "times that any member declared a healthy one failed: FP of Lifeguard"},
 		{Name: "false-positives-healthy", About: "those at healthy members: FP- of Lifeguard"},

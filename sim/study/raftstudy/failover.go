@@ -2,7 +2,6 @@ package raftstudy
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"concord/sim/study"
@@ -16,12 +15,20 @@ func (s *succession) complete() bool { return s != nil && s.led && s.commits }
 // isFailover tells whether the crash of a host is the one to measure. A crash by name hits the leader only with some
 // seeds, so it is not.
 func (c *cluster) isFailover(h *host) bool {
-	if c.program != nil || c.succession != nil || h.index != c.roles.Leader {
+	if c.program != nil || c.succession != nil {
 		return false
 	}
-	return c.is(failover) || h == c.leader() && slices.ContainsFunc(c.setup.Events, func(e study.Event) bool {
-		return (e.Verb == study.Crash || e.Verb == study.Kill) && strings.Contains(string(e.Who), "leader")
+	first := h.index == c.roles.Leader
+	return first && c.is(failover) || h == c.leader() && slices.ContainsFunc(c.setup.Events, func(e study.Event) bool {
+		return (e.Verb == study.Crash || e.Verb == study.Kill) && (first && e.NamesFirstLeader() || e.NamesCurrentLeader())
 	})
+}
+
+// warnOfFurtherFailover precedes each crash.
+func (c *cluster) warnOfFurtherFailover(h *host) {
+	if c.succession != nil && h == c.leader() {
+		c.result.Warn("Several leaders crashed. no-leader, elected and first-commit are those of the first failover.")
+	}
 }
 
 // followSuccession measures the election after a crash.

@@ -1,9 +1,8 @@
 package raftstudy
 
 import (
+	"errors"
 	"fmt"
-	"runtime"
-	"strings"
 	"time"
 
 	"concord/internal/invariant"
@@ -33,7 +32,8 @@ func (c *cluster) simulate() {
 	c.awaitTimeZero()
 	c.begin()
 	events := c.events()
-	c.player = events.Play(study.Stage{Time: c.Timeline, Net: c.net, Hosts: len(c.hosts), Roles: c.roles, Do: c.do})
+	c.player = events.Play(study.Stage{Time: c.Timeline, Net: c.net, Hosts: len(c.hosts), Roles: c.roles, Do: c.do,
+		Leader: c.leaderIndex})
 	if c.is(failover) && !c.hasLoad() {
 		c.until(c.Duration, c.succession.complete)
 		c.reportTroubles()
@@ -58,25 +58,10 @@ func (c *cluster) conclude() {
 	case ok:
 		c.err = fmt.Errorf("an invariant is violated: %s", broken.Message)
 	case c.err == nil && c.program != nil:
-		c.err = fmt.Errorf("panic: %v, at %s", p, panicPlace())
+		c.err = errors.New("panic: " + invariant.Describe(p))
 	case c.err == nil:
 		panic(p)
 	}
-}
-
-// panicPlace names the innermost calls, for a deferred function. An error is one line, so a whole stack would not fit.
-func panicPlace() string {
-	var places []string
-	for skip := 2; len(places) < 3; skip++ {
-		pc, file, line, ok := runtime.Caller(skip)
-		if !ok {
-			break
-		}
-		if name := runtime.FuncForPC(pc).Name(); !strings.HasPrefix(strings.TrimPrefix(name, "internal/"), "runtime") {
-			places = append(places, fmt.Sprintf("%s:%d", file, line))
-		}
-	}
-	return strings.Join(places, ", from ")
 }
 
 // castRoles decides whom the events mean by leader and follower.
@@ -88,6 +73,17 @@ func (c *cluster) castRoles() {
 	if others := c.others(c.hosts[c.roles.Leader]); len(others) > 0 {
 		c.roles.Follower = others[c.rng.Fork("follower").IntN(len(others))].index
 	}
+}
+
+// leaderIndex is study.Stage.Leader. In a protocol without a leader, the first host stands for it.
+func (c *cluster) leaderIndex() int {
+	if c.leaderless {
+		return c.roles.Leader
+	}
+	if leader := c.leader(); leader != nil {
+		return leader.index
+	}
+	return -1
 }
 
 // warmUp starts the load. Its time counts from the first success, so that no measure includes the cluster's start.
@@ -138,6 +134,7 @@ func (c *cluster) do(verb study.Verb, index int) bool {
 	case study.Join:
 		return c.join(c.servers[index])
 	default:
+		c.warnOfFurtherFailover(h)
 		measured := c.isFailover(h)
 		if h.stop(verb == study.Kill); measured {
 			c.followSuccession()

@@ -1,6 +1,7 @@
 package raftstudy_test
 
 import (
+	"fmt"
 	"io/fs"
 	"strings"
 	"testing"
@@ -179,4 +180,24 @@ plots: [{measure: outage}, {measure: throughput}, {measure: read-outage, percent
 		warnings[f.Name] = strings.Count(f.Text, "had not ended")
 	}
 	assert.Subset(t, warnings, map[string]int{"x.txt": 2, "outage.svg": 1, "throughput.svg": 0, "read-outage.svg": 2})
+}
+
+func TestCurrentLeaderIsTheLeaderOfTheMoment(t *testing.T) {
+	t.Parallel()
+	const settings, hint = "duration=15s writes=20 reads=20", "Write current-leader"
+	first := play(t, settings, "0s crash leader for 1s every 3s", 1)
+	require.Contains(t, fmt.Sprint(first.Warnings), hint)
+
+	each := play(t, settings, "0s crash current-leader for 1s every 3s", 1)
+	require.GreaterOrEqual(t, each.Values["terms"], 5.0)
+	require.Less(t, first.Values["terms"], each.Values["terms"])
+	require.NotContains(t, fmt.Sprint(each.Warnings), hint)
+	require.Contains(t, fmt.Sprint(each.Warnings), "those of the first failover")
+	require.Equal(t, first.Values["no-leader"], each.Values["no-leader"])
+
+	require.GreaterOrEqual(t, play(t, settings, "0s cut current-leader for 2s every 3s", 1).Values["terms"], 5.0)
+	require.Contains(t, play(t, settings, "0s cut leader for 2s; 3s crash current-leader", 1).Values, "no-leader")
+	require.Contains(t, fmt.Sprint(play(t, settings, "0s crash leader; 1ms crash current-leader", 1).Warnings), "while nobody led")
+	_, err := withEvents(settings, "0s crash current-leader; 1s restart current-leader")
+	require.ErrorContains(t, err, "is never down")
 }

@@ -77,7 +77,7 @@ func (r report) tables(cells []*study.Cell) (tables []string) {
 		q = r.settled(q)
 		column := []string{r.name(q.Measure), r.describe(q)}
 		for _, c := range cells {
-			column = append(column, cell(r.estimate(q, c)))
+			column = append(column, r.cellOf(q, c))
 		}
 		if len(rows[0]) > len(r.Dimensions) && width(align(withVerdicts(beside(rows, column), cells))) > pageWidth {
 			tables, rows = append(tables, align(withVerdicts(rows, cells))), labels
@@ -116,6 +116,20 @@ func align(rows [][]string) string {
 	return strings.TrimRight(trailing.ReplaceAllString(b.String(), ""), "\n")
 }
 
+// cellOf also gives the number of runs that have the measure, if that is not all of the runs.
+func (r report) cellOf(q study.Quantity, c *study.Cell) string {
+	e := r.estimate(q, c)
+	return strings.TrimSpace(cell(e) + " " + basis(e, c))
+}
+
+// basis returns a text such as "(8 of 30 runs)", or "" if the estimate rests on all runs or on none.
+func basis(e stats.Estimate, c *study.Cell) string {
+	if all := count(ended, c); 0 < e.Runs && e.Runs < all {
+		return fmt.Sprintf("(%d of %d runs)", e.Runs, all)
+	}
+	return ""
+}
+
 func cell(e stats.Estimate) string {
 	text := short(e.Value)
 	if e.Value == study.Never && e.Censored < e.Runs {
@@ -145,7 +159,8 @@ func (r report) published() []string {
 			if !slices.Contains(heads, head) {
 				heads = append(heads, head)
 			}
-			if found[i][head] = compared(r.estimate(quantity(f), c), f); isUnsafe(c) {
+			e := r.estimate(quantity(f), c)
+			if found[i][head] = strings.TrimSpace(compared(e, f) + " " + basis(e, c)); isUnsafe(c) {
 				found[i][head] += " " + unsafeMark
 			}
 		}

@@ -26,6 +26,9 @@ func (f *flawed) Run(seed uint64) (study.Result, error) {
 	for second := -2.0; second <= 10; second++ {
 		r.Series["size"] = append(r.Series["size"], study.Point{Seconds: second, Value: 1000 - float64(f.Risk)*second})
 	}
+	if f.Risk == 9 && seed > 1 {
+		r.Series = nil
+	}
 	if f.Risk == 2 && seed%2 == 0 {
 		r.Violation = &study.Violation{Property: "freshness", Detail: "b read an old value"}
 		r.Warn("It was idle.")
@@ -108,4 +111,12 @@ func TestUpToCutsOffASeriesAndSaysSo(t *testing.T) {
 	assert.NotContains(t, plot, ">1200<")
 	_, err := flawedPlan(t, "plots: [{measure: size, kind: bars, up-to: 1}]")
 	assert.ErrorContains(t, err, "only for a cdf or a series")
+}
+
+func TestACellThatLacksRunsGivesTheirNumber(t *testing.T) {
+	t.Parallel()
+	files := flawedFiles(t, "vary: {risk: [1, 9]}\npublished: [{measure: size, value: 980, source: a paper}]")
+	require.Regexp(t, `(?m)^1 +990\n9 +910 \(1 of 4 runs\)$`, files["x.txt"])
+	require.Contains(t, files["x.txt"], "910 (-7 %) (1 of 4 runs)")
+	require.Contains(t, files["size.svg"], "only some runs have size: risk=9 (1 of 4 runs)")
 }
