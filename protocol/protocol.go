@@ -11,8 +11,8 @@
 // A node must be deterministic. It starts no goroutine, takes the time from Env.Now and random numbers from Env.Rand,
 // and does not let the order of a map decide what it sends.
 //
-// The network may lose, delay, reorder and duplicate messages, but does not change them. A node may crash at any
-// moment. It then starts again with only what it has saved.
+// The network may lose, delay, reorder and duplicate messages, but does not change them. That also holds for the
+// messages that a node sends to itself. A node may crash at any moment. It then starts again with only what it has saved.
 //
 // The folder examples has Paxos, Multi-Paxos, ABD and primary-backup. Package concord/replica is a Node, too.
 package protocol
@@ -80,8 +80,9 @@ const Never = time.Duration(math.MaxInt64)
 // Host carries out the effects of a node. The runner and the lab implement it.
 type Host interface {
 	// Now is the time since an arbitrary origin. Each node has its own clock. It never goes back until a restart.
+	// Clocks drift, so a lease needs a margin.
 	Now() time.Duration
-	// SetTimer calls OnTimer after a time, or Never. It replaces the last timer.
+	// SetTimer calls OnTimer after a time or later, or Never. It replaces the last timer.
 	SetTimer(after time.Duration)
 	// SendOn is Send in a lane, which does not wait behind the messages of other lanes.
 	SendOn(lane transport.Lane, to Addr, message []byte)

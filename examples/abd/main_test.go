@@ -12,7 +12,11 @@ var (
 	write, read = lab.Request{At: "a", Text: "write x"}, lab.Request{At: "b", Text: "read"}
 )
 
-func TestSeeds(t *testing.T) { lab.Test(t, system) }
+func TestSeeds(t *testing.T) {
+	s := *system
+	s.Tolerates = 1
+	lab.Test(t, &s)
+}
 
 // With a second read, as below, the whole search has some 700,000 states.
 func TestEveryOrder(t *testing.T) {

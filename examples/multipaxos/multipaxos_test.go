@@ -16,7 +16,9 @@ var bug = flag.Bool("bug", false, "a new leader keeps the values in its own log,
 func system(c Config) *lab.System {
 	c.Timeouts = protocol.Timeouts{Election: 400 * time.Millisecond, Spread: 400 * time.Millisecond,
 		Heartbeat: 150 * time.Millisecond}
-	return lab.Protocol(c.Start, lab.Register)
+	s := lab.Protocol(c.Start, lab.Register)
+	s.Tolerates = 1
+	return s
 }
 
 // agreement demands that two nodes have the same value in each slot that both know to be chosen.
@@ -49,7 +51,7 @@ func TestSeeds(t *testing.T) {
 func TestFiveThatStepDown(t *testing.T) {
 	t.Parallel()
 	s := system(Config{StepDown: true})
-	s.Nodes, s.Invariant = 5, agreement
+	s.Nodes, s.Tolerates, s.Invariant = 5, 2, agreement
 	lab.Test(t, s)
 }
 

@@ -12,7 +12,12 @@ var (
 	bounds = lab.Bounds{Clients: [][]lab.Request{{{At: "a", Text: "propose x"}}, {{At: "b", Text: "propose y"}}}}
 )
 
-func TestSeeds(t *testing.T)      { lab.Test(t, system) }
+func TestSeeds(t *testing.T) {
+	s := *system
+	s.Tolerates = 1
+	lab.Test(t, &s)
+}
+
 func TestEveryOrder(t *testing.T) { lab.Explore(t, system, bounds) }
 
 func TestBugIsFound(t *testing.T) { exampletest.FindsTheBug(t, bug, system, bounds) }

@@ -13,7 +13,12 @@ var (
 		Timers: 2, Crashes: 1}
 )
 
-func TestSeeds(t *testing.T)      { lab.Test(t, system) }
+func TestSeeds(t *testing.T) {
+	s := *system
+	s.Tolerates = 1
+	lab.Test(t, &s)
+}
+
 func TestEveryOrder(t *testing.T) { lab.Explore(t, system, bounds) }
 
 func TestBugIsFound(t *testing.T) { exampletest.FindsTheBug(t, bug, system, bounds) }

@@ -106,10 +106,10 @@ func stall(w *world, h *host, r *prng.Rand) (string, func()) {
 		h = leader
 	}
 	text, heal := isolate(w, h, r)
-	h.setClock(100, 0)
+	h.skew(100)
 	return text + ", and its clock runs at 10 % of the speed", func() {
 		heal()
-		h.setClock(1000, 0)
+		h.skew(0)
 	}
 }
 
@@ -196,6 +196,6 @@ func skewClock(_ *world, h *host, r *prng.Rand) (string, func()) {
 		return fmt.Sprintf("the clock of %s jumps ahead by %v", h.env.Self, jump), nil
 	}
 	rate := int64(500 + r.IntN(1501))
-	h.setClock(rate, 0)
-	return fmt.Sprintf("the clock of %s runs at %d %% of the speed", h.env.Self, rate/10), func() { h.setClock(1000, 0) }
+	h.skew(rate)
+	return fmt.Sprintf("the clock of %s runs at %d %% of the speed", h.env.Self, rate/10), func() { h.skew(0) }
 }

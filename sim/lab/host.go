@@ -29,8 +29,9 @@ type host struct {
 	// runs tells that it is started again after a crash. One that is not wanted runs until it is told of its removal.
 	runs, wanted bool
 
-	clock       virtual.Clock
-	wake, woken time.Duration // the node's timer on its clock, and the next event for it in the world
+	clock            virtual.Clock
+	rate, faultyRate int64         // of the clock in this life, and during a fault; 0: there is no fault
+	wake, woken      time.Duration // the node's timer on its clock, and the next event for it in the world
 
 	rolled time.Duration // when roll was called last
 	rolls  uint64        // how often at that time
@@ -38,6 +39,7 @@ type host struct {
 	hasSent   bool // in this step, since its last write
 	paused    bool
 	held      []func()
+	unserved  int // requests among them
 	diskDelay time.Duration
 
 	arriving uint64 // the ID of the message that is about to be delivered, if there is a tracer
@@ -49,6 +51,7 @@ func (h *host) up() {
 	}
 	w := h.w
 	h.life++
+	h.resetClock(h.rng.Fork(fmt.Sprint("clock ", h.life)))
 	h.disk.BeforeWrite = h.beforeWrite
 	h.wake, h.woken = protocol.Never, protocol.Never
 	if w.time.Log != nil {
@@ -71,17 +74,26 @@ func (h *host) down(powerCut bool) {
 	h.collect()
 	h.w.tracer.add(h, trace.Crash, "")
 	_ = h.net.Close() // it cannot fail
-	h.net, h.paused, h.held = nil, false, nil
+	h.net, h.paused, h.held, h.unserved = nil, false, nil, 0
 	h.life++
 	if powerCut {
 		h.disk.crash(h.rng)
 	}
 }
 
-// input gives the node an input, now or when its pause ends.
+// input gives the node an input: now, when the host is no longer busy, or when its pause ends.
 func (h *host) input(f func()) {
-	if h.held = append(h.held, f); !h.paused {
+	h.held = append(h.held, f)
+	switch busy := h.w.run.plan.busy; {
+	case h.paused:
+	case busy == 0:
 		h.resume()
+	case len(h.held) == 1:
+		h.later(h.roll("busy").Duration(0, busy), "turn", func() {
+			if !h.paused {
+				h.resume()
+			}
+		})
 	}
 }
 
@@ -160,7 +172,9 @@ func (h *host) serve(r request, body func(*client)) {
 		return
 	}
 	r.node = h.index
+	h.unserved++
 	h.input(func() {
+		h.unserved--
 		h.w.tracer.request(h, r)
 		c := h.begin(r, h.w.instant, body)
 		h.later(h.w.system.Timeout, "timeout", func() {
@@ -246,12 +260,7 @@ func (h *host) SendOn(lane transport.Lane, to protocol.Addr, message []byte) {
 	case len(message) > transport.MaxStream:
 		h.Stop(fmt.Errorf("it sent %d bytes, and a transport carries at most %d", len(message), transport.MaxStream))
 	case to == h.env.Self:
-		e := transport.Envelope{From: to, Payload: append([]byte(nil), message...)}
-		fate := h.w.tracer.send(h, string(to), message)
-		h.later(time.Microsecond, "message", func() {
-			fate("")
-			h.Deliver(e)
-		})
+		h.sendToSelf(message)
 	default:
 		h.w.run.Stats.Messages++
 		e := transport.Envelope{To: to, Class: transport.Raft, Lane: lane, Payload: message}

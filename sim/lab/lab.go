@@ -6,7 +6,11 @@
 // [Test] runs the nodes in one goroutine, on a virtual network, virtual disks and skewed clocks. A seed decides the
 // requests and the [Faults], and the same seed gives the same run. A search then checks that the responses are
 // linearizable. System.Invariant adds your own check of the nodes' states. When all faults have ended, every kind of
-// request must get a response again.
+// request must get a response again. In half of the seeds, some nodes then fail for good: see System.Tolerates.
+//
+// A host uses the freedoms that [protocol.Host] has, also without any fault. Its clock has another origin after each
+// start, and drifts: see System.DriftPercent. In some seeds inputs wait a moment, so timers are late, and several
+// inputs precede one Flush.
 //
 // Some faults come by the clock. Others follow a response, a write to a disk, or a rare message such as a vote: a
 // node restarts at once, the one that has just responded is cut off while its predecessor comes back, or copies of old
@@ -72,6 +76,14 @@ type System struct {
 	Timeout time.Duration
 	// Without are faults that your protocol does not claim to tolerate.
 	Without Faults
+	// DriftPercent is the most by which a clock runs faster or slower than real time, apart from ClockFaults. It may be
+	// 0.1 to 50, or [None] for clocks of equal speed. The default is 4.
+	DriftPercent float64
+	// Tolerates is how many nodes may be down for good while the others must still respond to every kind of request.
+	// For a [Machine], the default is a minority. For a [Protocol], the default is to try a minority, and only to
+	// report a stall. The nodes fail one Timeout after they have recovered from all other faults.
+	// With [None], the lab tries no such failure.
+	Tolerates int
 	// Invariant, if not nil, sees all nodes after each step of any of them, in [Test] and in [Explore]. Its error is a
 	// violation. It must not change the nodes, and must remember nothing: the explorer shows it states in any order.
 	Invariant func(nodes []Node) error
@@ -104,12 +116,16 @@ type subject interface {
 	status(*process) *trace.Status
 }
 
+// None stands for 0 in a field of System, where 0 means the default.
+const None = -1
+
 const maxNodes = 9
 
 func (s *System) withDefaults() (System, error) {
 	c := *s
 	c.Nodes, c.Requests = cmp.Or(c.Nodes, 3), cmp.Or(c.Requests, 60)
 	c.Duration, c.Timeout = cmp.Or(c.Duration, 10*time.Second), cmp.Or(c.Timeout, 3*time.Second)
+	c.DriftPercent = cmp.Or(c.DriftPercent, 4)
 	switch {
 	case c.err != nil:
 		return c, c.err
@@ -119,6 +135,12 @@ func (s *System) withDefaults() (System, error) {
 		return c, fmt.Errorf("lab: Nodes must be 1 to %d, and is %d", maxNodes, c.Nodes)
 	case c.Requests < 0 || c.Duration < 0 || c.Timeout < 0:
 		return c, errors.New("lab: Requests, Duration and Timeout must not be negative")
+	case c.DriftPercent != None && !(0.1 <= c.DriftPercent && c.DriftPercent <= 50):
+		return c, fmt.Errorf("lab: DriftPercent must be 0.1 to 50, or lab.None, and is %v", c.DriftPercent)
+	case c.Tolerates < None || c.Tolerates >= c.Nodes:
+		return c, fmt.Errorf("lab: Tolerates must be less than the %d Nodes, or lab.None, and is %d", c.Nodes, c.Tolerates)
+	case c.replicated() && c.Tolerates > (c.Nodes-1)/2:
+		return c, fmt.Errorf("lab: a Machine needs a majority, so Tolerates may be at most %d", (c.Nodes-1)/2)
 	}
 	return c, nil
 }
@@ -173,6 +195,9 @@ func Test(t testing.TB, s *System) {
 		}
 	}
 	t.Logf("%d seeds hold: %v", count, &total)
+	if total.Stalls > 0 && !testing.Verbose() { // go test shows no log of a test that passes
+		fmt.Printf("%s: %s\n", t.Name(), total.progress())
+	}
 	if wantsFiles() {
 		t.Log(firstRun.writeFiles(t, replayOf(t, first)))
 	}

@@ -71,14 +71,16 @@ type Operations[M any] map[string]func(Client[M]) (any, error)
 // The lab checks that Apply is deterministic, that Snapshot and Restore keep all of the state, that each command is
 // applied once, and that reads are linearizable. It sees the state only through results, reads and System.Invariant.
 // Only Test can let hours pass between two commands, which shows a use of time.Now. When all faults have ended, all
-// servers must catch up, and one of them must carry out each operation without an error of its own.
+// servers must catch up, and one of them must carry out each operation without an error of its own. The same is
+// demanded while a minority of the servers is down.
 //
 // The lab makes many machines, and calls all their methods in one goroutine, so none may wait for a WriteTo. It closes
 // each machine that is an io.Closer.
 //
 // A [replica.Durable] machine gets a real folder in TMPDIR, which is fastest on a file system in memory. A power cut
-// may return it to its state at the last Sync. The lab also checks that a restart keeps all of the state. It cannot
-// tell whether Sync really reaches the disk, and [Explore] refuses such a machine.
+// may return it to its state at the last Sync. The lab also checks that a restart keeps all of the state, and that
+// Open accepts the files of a Restore that was cut short. It cannot tell whether Sync really reaches the disk, and
+// [Explore] refuses such a machine.
 func Machine[M replica.StateMachine](newMachine func() M, operations Operations[M]) *System {
 	m := &ownMachine{names: slices.Sorted(maps.Keys(operations)),
 		create: func() replica.StateMachine { return newMachine() },

@@ -197,7 +197,18 @@ func (s *script) ways() []way {
 	}
 	if s.m.isDurable() {
 		ways = append(ways, way{"the machine's files lack a part of the state: in a new machine that opened them",
-			func(t *troupe, _ func()) error { return t.current.restart(s.m.create()) }})
+			func(t *troupe, _ func()) error { return t.current.restart(s.m.create()) }},
+			way{"Restore keeps a part of an attempt that was cut short: after a power failure in the middle of a Restore",
+				func(t *troupe, _ func()) error {
+					if t.current.commands != len(s.log) { // real files are slow, so only the last state is tried
+						return nil
+					}
+					from := t.replace()
+					if err := t.current.interruptRestore(from, s.m.create()); err != nil {
+						return err
+					}
+					return from.copyTo(t.current, func() {})
+				}})
 	}
 	return ways
 }

@@ -15,7 +15,7 @@ import (
 type Faults uint
 
 const (
-	// Loss drops messages.
+	// Loss drops messages, also those that a node sends to itself. The next two kinds apply to these messages too.
 	Loss Faults = 1 << iota
 	// Duplication delivers messages twice. Together with Reordering and SlowLinks, a copy may arrive seconds later.
 	Duplication
@@ -52,12 +52,14 @@ type fault struct {
 
 // plan is all that a seed decides before its run. Shrinking takes parts of it away.
 type plan struct {
-	quality  virtual.Quality
+	quality virtual.Quality
+	freedoms
 	faults   []fault
 	requests []request
 	cues     []cue
 	draw     uint64 // if it is not 0, the nodes get other random numbers than those of the seed
 	finale   bool   // requests of every kind follow the faults
+	minority bool   // then some nodes fail for good, and requests of every kind follow again
 	twice    bool   // it runs a second time, and must do the same
 }
 
@@ -132,6 +134,7 @@ func (s *System) draw(seed uint64) plan {
 	if storm := r.Fork("storm"); storm.Chance(1, 3) || !s.replicated() && storm.Chance(3, 4) {
 		s.drawStorm(storm, &p, kinds)
 	}
+	p.freedoms, p.minority = s.drawFreedoms(r.Fork("freedoms"), &p), r.Fork("minority").Chance(1, 2)
 	return p
 }
 

@@ -22,6 +22,7 @@ type finale struct {
 	rng    *prng.Rand
 	kinds  []string      // that have had no response yet
 	since  time.Duration // the end of the faults, or the last response that counted
+	first  int           // the number from which on a response counts
 	number int           // of the last request
 	node   int
 	tries  int // of the first kind
@@ -29,29 +30,37 @@ type finale struct {
 
 // awaitRecovery demands progress from the healed nodes.
 func (w *world) awaitRecovery() {
-	healed, f := w.time.Now(), &w.finale
-	*f = finale{rng: prng.New(w.run.Seed).Fork("recovery"), since: healed, number: w.system.Requests}
-	if w.run.plan.finale {
+	healed := w.time.Now()
+	w.finale = finale{rng: prng.New(w.run.Seed).Fork("recovery"), number: w.system.Requests}
+	unrecovered := func() string { return "" }
+	if w.system.replicated() {
+		unrecovered = w.recovered
+	}
+	if lacks := w.awaitResponses(recoveryTimeouts, unrecovered); lacks != "" {
+		w.fail(violated("progress", "%v after the end of all faults, %s", w.time.Now()-healed, lacks))
+	}
+}
+
+// awaitResponses waits until unready returns "", and each kind of request has had a response. It returns what is still
+// missing if nothing has come for so many timeouts.
+func (w *world) awaitResponses(timeouts time.Duration, unready func() string) (lacks string) {
+	f := &w.finale
+	if f.since, f.tries, f.first = w.time.Now(), 0, f.number+1; w.run.plan.finale {
 		f.kinds = w.system.subject.kinds(f.rng, f.number+1)
 	}
 	for w.run.Violation == nil {
-		lacks, idle := "", w.clients()+w.postponed == 0
-		if w.system.replicated() {
-			lacks = w.recovered()
-		}
-		if lacks == "" && len(f.kinds) > 0 {
+		idle := w.clients()+w.postponed == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.unserved > 0 })
+		if lacks = unready(); lacks == "" && len(f.kinds) > 0 {
 			if lacks = fmt.Sprintf("no node responds to a request of the kind %q", f.kinds[0]); idle {
 				w.askAgain()
 			}
 		}
-		switch {
-		case lacks == "" && idle:
-			return
-		case lacks != "" && w.time.Now() > f.since+recoveryTimeouts*w.system.Timeout:
-			w.fail(violated("progress", "%v after the end of all faults, %s", w.time.Now()-healed, lacks))
+		if lacks == "" && idle || lacks != "" && w.time.Now() > f.since+timeouts*w.system.Timeout {
+			return lacks
 		}
 		w.runUntil(w.time.Now() + recoveryStep)
 	}
+	return ""
 }
 
 // askAgain makes a request of the first kind. When each node has had one, it adds any other request, because a kind may
@@ -83,7 +92,7 @@ func (w *world) askAgain() {
 // responded notes the response to a request.
 func (w *world) responded(r request) {
 	f := &w.finale
-	if r.number <= w.system.Requests {
+	if r.number < f.first {
 		return
 	}
 	i := slices.Index(f.kinds, w.system.subject.kind(r.text))

@@ -69,7 +69,11 @@ func TestMistakesOfProtocols(t *testing.T) {
 		"refuses": "linearizability", "silent": "progress", "stops": "stopped"} {
 		require.Equal(t, property, firstFailure(t, loneSystem(mistake)).Shrink().Violation.Property, mistake)
 	}
-	require.ErrorContains(t, firstFailure(t, loneSystem("spins")).Violation, "do messages or timers multiply?")
+	spun := firstFailure(t, loneSystem("spins"))
+	for spun.plan.busy > 0 { // each turn of a busy host takes time, so there the node only fails to respond
+		spun = failureFrom(t, loneSystem("spins"), spun.Seed+1)
+	}
+	require.ErrorContains(t, spun.Violation, "do messages or timers multiply?")
 }
 
 func TestNodeThatStopsIsRestarted(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -44,6 +45,9 @@ type Stats struct {
 	Errors map[string]int
 	// Faults counts by kind. DiskFailures counts by the operation and the file that a crash or a full disk hit.
 	Faults, DiskFailures map[string]int
+	// Survivals counts the runs in which every kind of request got a response while up to MostDown nodes were down for
+	// good. Stalls counts the runs in which that failed, without a violation: see System.Tolerates.
+	Survivals, Stalls, MostDown int
 
 	errorTexts map[string]string // one for each key of Errors
 }
@@ -80,6 +84,7 @@ func (s *Stats) add(o *Stats) {
 	s.Simulated, s.Messages = s.Simulated+o.Simulated, s.Messages+o.Messages
 	s.Done, s.Failed, s.Unknown = s.Done+o.Done, s.Failed+o.Failed, s.Unknown+o.Unknown
 	s.Unchecked += o.Unchecked
+	s.Survivals, s.Stalls, s.MostDown = s.Survivals+o.Survivals, s.Stalls+o.Stalls, max(s.MostDown, o.MostDown)
 	for name, n := range o.Errors {
 		s.Errors[name] += n
 	}
@@ -101,8 +106,8 @@ func (s *Stats) String() string {
 		return cmp.Or(strings.Join(parts, ", "), "none")
 	}
 	text := fmt.Sprintf("%v of virtual time, %d messages, %d responses, %d refusals, %d unknown outcomes, %d unchecked\n"+
-		"faults: %s\nthe disk failed at: %s", s.Simulated.Round(time.Second), s.Messages, s.Done, s.Failed, s.Unknown,
-		s.Unchecked, list(s.Faults), list(s.DiskFailures))
+		"faults: %s\nthe disk failed at: %s\n%s", s.Simulated.Round(time.Second), s.Messages, s.Done, s.Failed, s.Unknown,
+		s.Unchecked, list(s.Faults), list(s.DiskFailures), s.progress())
 	for _, name := range slices.Sorted(maps.Keys(s.Errors)) {
 		text += fmt.Sprintf("\n%s returned %s that a single machine returns too, such as %s", name,
 			counted(s.Errors[name], "error"), printable(s.errorTexts[name]))
@@ -149,6 +154,22 @@ func (r *Run) network() string {
 	return text
 }
 
+// maxFruitless is how many requests of a stall are listed.
+const maxFruitless = 12
+
+// lastNews is the time of the last fault, or of the last request of the plan.
+func (r *Run) lastNews() (at time.Duration) {
+	for _, s := range r.spans {
+		at = max(at, s.Start)
+	}
+	for _, op := range r.records {
+		if op.number <= r.system.Requests {
+			at = max(at, op.call)
+		}
+	}
+	return at
+}
+
 // String lists the faults and the operations in order of time.
 func (r *Run) String() string {
 	type line struct {
@@ -168,9 +189,18 @@ func (r *Run) String() string {
 	}
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
 	var b strings.Builder
-	fmt.Fprintf(&b, "%12s  %s\n", "", r.network())
-	for _, l := range lines {
+	for _, condition := range append(r.plan.lines(), r.network()) {
+		fmt.Fprintf(&b, "%12s  %s\n", "", condition)
+	}
+	shown := len(lines)
+	if r.Violation != nil && r.Violation.Property == "progress" { // the clients have tried the same for a minute
+		shown = min(shown, maxFruitless+sort.Search(len(lines), func(i int) bool { return lines[i].at > r.lastNews() }))
+	}
+	for _, l := range lines[:shown] {
 		fmt.Fprintf(&b, "%10.5f s  %s\n", l.at.Seconds(), l.text)
+	}
+	if shown < len(lines) {
+		fmt.Fprintf(&b, "%12s  and %s\n", "", counted(len(lines)-shown, "more request"))
 	}
 	return b.String()
 }
@@ -184,6 +214,9 @@ func (r *Run) WriteHTML(w io.Writer, replay string) error {
 	page := lin.Report{Title: fmt.Sprintf("Concord lab, seed %d", r.Seed), Replay: replay, Spans: r.spans, Trace: diagram,
 		History: &lin.History{}, Facts: [][2]string{{"network", r.network()}, {"plan", r.plan.size()},
 			{"messages", fmt.Sprint(r.Stats.Messages)}, {"trace hash", r.Hash}}}
+	for _, line := range r.plan.lines() {
+		page.Facts = append(page.Facts, [2]string{"hosts", line})
+	}
 	if r.checked != nil {
 		page.Findings = []lin.Finding{r.checked.finding}
 	}

@@ -65,8 +65,12 @@ func (s *shrinker) try(change func(*plan)) bool {
 func (s *shrinker) minimize() {
 	for before := ""; before != s.best.plan.size(); {
 		before = s.best.plan.size()
+		s.try(func(p *plan) { p.minority = false })
 		s.try(func(p *plan) { p.finale = false })
 		virtual.Minimize(s.best.plan.faults, func(kept []fault) bool { return s.try(func(p *plan) { p.faults = kept }) })
+		s.try(func(p *plan) { p.busy = 0 })
+		s.try(func(p *plan) { p.drift = 0 })
+		s.try(func(p *plan) { p.origins = false })
 		s.try(func(p *plan) { p.quality.HeavyTail = false })
 		s.try(func(p *plan) { p.quality.DupPercent = 0 })
 		s.try(func(p *plan) { p.quality.ReorderPercent = 0 })

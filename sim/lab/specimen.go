@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"testing/iotest"
 
 	"concord/replica"
+	"concord/sim/memdisk"
 )
 
 // specimen is a machine outside any server. The lab calls it as a server would, with a batch for each command.
@@ -84,7 +86,8 @@ func (s *specimen) copyTo(to *specimen, meanwhile func()) error {
 	if err != nil {
 		return err
 	}
-	if err := to.machine.Restore(saved); err != nil {
+	// A reader may return fewer bytes than were asked for.
+	if err := to.machine.Restore(iotest.HalfReader(saved)); err != nil {
 		return fmt.Errorf("Restore failed: %w", err)
 	}
 	if d, ok := to.machine.(replica.Durable); ok {
@@ -93,6 +96,43 @@ func (s *specimen) copyTo(to *specimen, meanwhile func()) error {
 		}
 	}
 	return nil
+}
+
+// interruptRestore lets a durable machine lose power in the middle of a Restore from another one. A new machine must
+// open the files of that moment. The server then repeats the Restore.
+func (s *specimen) interruptRestore(from *specimen, next replica.StateMachine) error {
+	saved, err := from.save(func() {})
+	if err != nil {
+		return err
+	}
+	cut := &powerCut{folder: &s.folder}
+	// Whatever Restore makes of the error, the files return to the moment of the cut.
+	_ = s.machine.Restore(io.MultiReader(io.LimitReader(saved, int64(saved.Len()/2)), cut))
+	if !cut.happened {
+		return nil
+	}
+	s.closeMachine()
+	s.folder.loseUnsynced()
+	s.machine = next
+	_, err = next.(replica.Durable).Open(s.folder.dir())
+	if s.isOpen = err == nil; err != nil {
+		return fmt.Errorf("Open failed: %w", err)
+	}
+	return nil
+}
+
+// powerCut is a reader that keeps a machine's files as they are at its first Read.
+type powerCut struct {
+	folder   *realFolder
+	happened bool
+}
+
+func (c *powerCut) Read([]byte) (int, error) {
+	if !c.happened {
+		c.happened = true
+		c.folder.sync()
+	}
+	return 0, memdisk.ErrPowerCut
 }
 
 func (s *specimen) save(meanwhile func()) (*bytes.Buffer, error) {

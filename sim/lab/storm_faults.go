@@ -115,8 +115,8 @@ func (h *host) beforeWrite() {
 
 // slowDown lets a leader that was cut off trust its lease for too long.
 func slowDown(_ *world, h *host, _ *prng.Rand) (string, func()) {
-	h.setClock(100, 0)
-	return fmt.Sprintf("the clock of %s runs at 10 %% of the speed", h.env.Self), func() { h.setClock(1000, 0) }
+	h.skew(100)
+	return fmt.Sprintf("the clock of %s runs at 10 %% of the speed", h.env.Self), func() { h.skew(0) }
 }
 
 // expireTimers lets clocks jump to their timers. Random timeouts keep candidates apart, and this makes them collide.

@@ -29,6 +29,7 @@ type world struct {
 	last      time.Duration // see instant
 	postponed int           // requests that wait for their turn
 	end       time.Duration // of the faults and requests that are scheduled
+	uncounted uint64        // events before the present phase, see maxEvents
 	storm     storm
 	finale    finale
 	effects   []effect // see witness
@@ -56,7 +57,8 @@ func (s *System) newWorld(seed uint64, p plan) *world {
 	w.net.Quality = p.quality
 	for i := range s.machines() {
 		w.hosts = append(w.hosts, &host{process: newProcess(s.subject, nameOf(i), namesOf(s.Nodes)), w: w, index: i,
-			rng: rng.Fork(string(nameOf(i))), clock: virtual.NewClock(), runs: i < s.Nodes, wanted: i < s.Nodes})
+			rng: rng.Fork(string(nameOf(i))), clock: virtual.NewClock(), rate: 1000,
+			runs: i < s.Nodes, wanted: i < s.Nodes})
 	}
 	w.storm = storm{cues: p.usedCues(), responder: w.hosts[0], shapes: map[string]int{}}
 	return w
@@ -136,11 +138,14 @@ func (w *world) live() {
 	}
 	w.tell("all faults have ended")
 	w.awaitRecovery()
+	if w.run.plan.minority && w.run.plan.finale && w.run.Violation == nil {
+		w.workWithoutMinority()
+	}
 }
 
 func (w *world) runUntil(end time.Duration) {
 	for w.run.Violation == nil && w.time.Step(end) {
-		if w.time.Events() > maxEvents {
+		if w.time.Events()-w.uncounted > maxEvents {
 			w.fail(violated("progress", "the run has more than %d events: do messages or timers multiply?", maxEvents))
 		}
 		if w.system.Invariant != nil {
