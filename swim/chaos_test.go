@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"concord/internal/prng"
-	"concord/internal/tier"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,7 +15,7 @@ import (
 func TestChaos(t *testing.T) {
 	long(t)
 	t.Parallel()
-	for seed := range tier.Sample[uint64](10, 40) {
+	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			c := &chaos{rng: prng.New(seed), w: newNetwork(t, seed)}

@@ -168,8 +168,7 @@ func TestPartitionHeals(t *testing.T) {
 	for _, c := range []struct {
 		n, side int
 		length  time.Duration
-	}{{2, 1, time.Minute}, {3, 1, 10 * time.Second}, {10, 5, time.Minute}, {10, 1, time.Hour},
-		{30, 15, tier.Sample(10*time.Minute, 2*time.Hour)}} {
+	}{{2, 1, time.Minute}, {3, 1, 10 * time.Second}, {10, 5, time.Minute}, {10, 1, time.Hour}, {30, 15, 2 * time.Hour}} {
 		t.Run(fmt.Sprintf("%d of %d for %v", c.side, c.n, c.length), func(t *testing.T) {
 			t.Parallel()
 			w := newNetwork(t, uint64(c.n))
