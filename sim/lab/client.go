@@ -14,14 +14,15 @@ import (
 
 // request is something that a client does at a node.
 type request struct {
-	number  int
-	cue     int           // that it follows, from 1; 0: none
-	at      time.Duration // after its cue, or after the start
-	node    int
-	text    string
-	seed    uint64
-	avoids  bool // it goes to no node that a cue has cut off
-	retries int  // how many more nodes it goes to, if they refuse it
+	number   int
+	cue      int           // that it follows, from 1; 0: none
+	at       time.Duration // after its cue, or after the start
+	node     int
+	text     string
+	seed     uint64
+	avoids   bool          // it goes to no node that a cue has cut off
+	deadline time.Duration // by its node's clock; 0: the node is not told
+	retries  int           // how many more nodes it goes to, if they refuse it
 }
 
 // record is an operation of the history.
@@ -114,7 +115,7 @@ func (c *client) Call(ctx context.Context, request any) (any, error) {
 	if err := ctx.Err(); err == context.Canceled { // a deadline would be in real time
 		return nil, err
 	}
-	call := &protocol.Call{Request: request, Responder: c}
+	call := &protocol.Call{Request: request, Responder: c, Deadline: c.deadline}
 	c.call = call
 	c.p.queue = append(c.p.queue, func() { c.p.node.OnRequest(call) })
 	c.co.yield(struct{}{})

@@ -66,6 +66,7 @@ func (h *host) sendToSelf(message []byte) {
 	q, r := h.w.net.Quality, h.roll(string(h.env.Self))
 	message, fate := bytes.Clone(message), h.w.tracer.send(h, string(h.env.Self), message)
 	lost, doubled, late := r.Chance(q.LossPercent, 100), r.Chance(q.DupPercent, 100), r.Chance(q.ReorderPercent, 100)
+	h.w.run.hitOwnMessage = h.w.run.hitOwnMessage || lost || doubled || late
 	deliver := func(after time.Duration) {
 		h.later(after, "message", func() {
 			fate("")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -59,6 +60,11 @@ func (n *queued) OnRequest(c *protocol.Call) {
 		if n.env.Background(func() {}, func() { c.Respond(n.carryOut(c)) }); c.Request != "read" {
 			c.Respond("ok")
 		}
+	case "calls have no deadline": // so nobody has noticed that this refusal comes too late
+		if response := n.carryOut(c); c.Deadline == 0 {
+			c.Respond(response)
+		}
+		c.Refuse(errors.New("there is too little time"))
 	default:
 		c.Respond(n.carryOut(c))
 	}
@@ -243,12 +249,13 @@ func TestEachFreedomOfAHostIsUsed(t *testing.T) {
 		{"timers are on time", startQueued, 1, 0, "inputs wait"},
 		{"timers survive a restart", startQueued, 1, Crashes, ""},
 		{"each input has a Flush of its own", startQueued, 1, 0, "handled together"},
+		{"calls have no deadline", startQueued, 1, 0, "refused"},
 		{"background work ends in order", startQueued, 1, 0, ""},
 		{"writes are durable without a sync", startQueued, 1, Crashes, "power"},
 		{"messages arrive", startPiped, 2, Loss, "are lost"},
 		{"messages arrive once", startPiped, 2, Duplication, "are duplicated"},
 		{"messages keep their order", startPiped, 2, Reordering, "are overtaken"},
-		{"its own messages arrive", startPiped, 1, Loss, "are lost"},
+		{"its own messages arrive", startPiped, 1, Loss, "lost, also those that a node sends to itself"},
 		{"its own messages arrive once", startPiped, 1, Duplication, "are duplicated"},
 		{"its own messages keep their order", startPiped, 1, Reordering, "are overtaken"},
 		{"lanes keep their order", startPiped, 2, 0, ""},
@@ -306,4 +313,18 @@ func TestEachFreedomOfARestoreIsUsed(t *testing.T) {
 		t.Logf("seed %d: %v", run.Seed, run.Violation)
 		require.ErrorContains(t, run.Violation, want)
 	}
+}
+
+func TestABusyHostGetsNoMoreOpenRequests(t *testing.T) {
+	t.Parallel()
+	s := systemWith(startQueued("timers survive a restart"), 1, 0) // it responds in batches
+	s.Requests = 300
+	s.Invariant = func(nodes []Node) error {
+		ended := func(c *protocol.Call) bool { return !c.Waiting(nil) }
+		if n, up := nodes[0].State.(*queued); up && len(slices.DeleteFunc(slices.Clone(n.calls), ended)) > maxConcurrent {
+			return fmt.Errorf("%d requests are open", len(n.calls))
+		}
+		return nil
+	}
+	statsOf(t, s, 30)
 }

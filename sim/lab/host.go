@@ -175,6 +175,9 @@ func (h *host) serve(r request, body func(*client)) {
 	h.unserved++
 	h.input(func() {
 		h.unserved--
+		if r.deadline = 0; !h.w.system.replicated() && r.seed%3 == 0 {
+			r.deadline = h.Now() + h.w.system.Timeout
+		}
 		h.w.tracer.request(h, r)
 		c := h.begin(r, h.w.instant, body)
 		h.later(h.w.system.Timeout, "timeout", func() {

@@ -77,12 +77,14 @@ type System struct {
 	// Without are faults that your protocol does not claim to tolerate.
 	Without Faults
 	// DriftPercent is the most by which a clock runs faster or slower than real time, apart from ClockFaults. It may be
-	// 0.1 to 50, or [None] for clocks of equal speed. The default is 4.
+	// 0.1 to 50, or [None] for clocks of equal speed. The default is 4. Two clocks may differ by twice as much, so a
+	// lease needs that margin.
 	DriftPercent float64
 	// Tolerates is how many nodes may be down for good while the others must still respond to every kind of request.
-	// For a [Machine], the default is a minority. For a [Protocol], the default is to try a minority, and only to
-	// report a stall. The nodes fail one Timeout after they have recovered from all other faults.
-	// With [None], the lab tries no such failure.
+	// These nodes fail one Timeout after all have recovered from the other faults. With [None], no node fails for good.
+	//
+	// For a [Machine], the default is a minority. For a [Protocol], the default is only to report a stall of 5 timeouts
+	// while a minority is down, and to try nothing if Without has Crashes.
 	Tolerates int
 	// Invariant, if not nil, sees all nodes after each step of any of them, in [Test] and in [Explore]. Its error is a
 	// violation. It must not change the nodes, and must remember nothing: the explorer shows it states in any order.

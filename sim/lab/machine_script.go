@@ -204,6 +204,9 @@ func (s *script) ways() []way {
 						return nil
 					}
 					from := t.replace()
+					if err := from.copyTo(t.current, func() {}); err != nil { // so the Restore has a state to replace
+						return err
+					}
 					if err := t.current.interruptRestore(from, s.m.create()); err != nil {
 						return err
 					}

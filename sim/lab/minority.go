@@ -30,7 +30,8 @@ func (s *System) tolerance(nodes int) (failures int, demanded bool) {
 	return minority, false
 }
 
-// workWithoutMinority lets some nodes of a recovered cluster fail for good, and asks the others for every kind of request.
+// workWithoutMinority lets some nodes of a recovered cluster fail for good, and asks the others for every kind of
+// request: at once, and again later.
 func (w *world) workWithoutMinority() {
 	r, members := prng.New(w.run.Seed).Fork("minority"), w.wanted()
 	failures, demanded := w.system.tolerance(len(members))
@@ -46,7 +47,8 @@ func (w *world) workWithoutMinority() {
 	if i := slices.Index(members, w.responder()); i >= 0 && r.Chance(1, 2) {
 		members[0], members[i] = members[i], members[0]
 	}
-	began, before, names := w.time.Now(), len(w.records), w.stopForGood(members[:failures], r)
+	w.beforeMinority = len(w.records)
+	began, names := w.time.Now(), w.stopForGood(members[:failures], r)
 	if w.system.Without&Crashes == 0 && r.Chance(1, 3) { // a start must not need the lost nodes either
 		h := members[failures]
 		w.note("crash", fmt.Sprintf("%s loses power and starts again at once", h.env.Self), 0)
@@ -57,8 +59,14 @@ func (w *world) workWithoutMinority() {
 	if demanded {
 		timeouts = recoveryTimeouts
 	}
-	stats := &w.run.Stats
-	switch lacks := w.awaitResponses(timeouts, func() string { return "" }); {
+	ask := func() string { return w.awaitResponses(timeouts, func() string { return "" }) }
+	lacks, stats := ask(), &w.run.Stats
+	if lacks == "" { // A protocol may stall only when it has noticed the failure, or when a lease has run out.
+		w.runUntil(w.time.Now() + w.system.Timeout<<r.IntN(3))
+		lacks = ask()
+	}
+	switch {
+	case w.run.Violation != nil:
 	case lacks == "":
 		stats.Survivals, stats.MostDown = 1, failures
 	case demanded:
@@ -66,7 +74,6 @@ func (w *world) workWithoutMinority() {
 			"System.Tolerates", w.time.Now()-began, names, lacks, failures))
 	default:
 		stats.Stalls, stats.MostDown = 1, failures
-		w.forgetSince(before)
 	}
 }
 
@@ -82,15 +89,6 @@ func (w *world) stopForGood(hosts []*host, r *prng.Rand) string {
 		w.note("down", fmt.Sprintf("%s is down for good", h.env.Self), 0)
 	}
 	return strings.Join(names, " and ")
-}
-
-// forgetSince takes the requests of a tolerated stall out of the history. The search is exponential in requests without
-// a response, and must not end undecided because of them. All earlier requests had ended before.
-func (w *world) forgetSince(records int) {
-	for _, h := range w.hosts {
-		h.down(false)
-	}
-	w.records = w.records[:records]
 }
 
 // progress says under which failures the nodes have responded.

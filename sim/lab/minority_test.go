@@ -3,7 +3,10 @@ package lab
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -69,4 +72,69 @@ func TestWrongDeclarationsAreRefused(t *testing.T) {
 		_, err := s.Run(1)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+// watchful is a register at the first node, which degrades once it has not heard from another node for two seconds.
+type watchful struct {
+	lone
+	degraded func(*protocol.Call)
+	heard    map[protocol.Addr]time.Duration
+}
+
+func watchfulSystem(degraded func(*protocol.Call)) *System {
+	return systemWith(func(env *protocol.Env) (protocol.Node, error) {
+		env.SetTimer(0)
+		return &watchful{lone{env: env}, degraded, map[protocol.Addr]time.Duration{}}, nil
+	}, 3, 0)
+}
+
+func (n *watchful) OnMessage(from protocol.Addr, _ []byte) { n.heard[from] = n.env.Now() }
+
+func (n *watchful) OnTimer() {
+	n.env.Send(n.env.Peers[0], []byte("alive"))
+	n.env.SetTimer(time.Second / 2)
+}
+
+func (n *watchful) OnRequest(c *protocol.Call) {
+	silent := func(at time.Duration) bool { return n.env.Now() > at+2*time.Second }
+	switch {
+	case n.env.Self != n.env.Peers[0]:
+		c.Refuse(errBusy)
+	case slices.ContainsFunc(slices.Collect(maps.Values(n.heard)), silent):
+		n.degraded(c)
+	default:
+		n.lone.OnRequest(c)
+	}
+}
+
+func TestAProtocolIsAskedAgainAfterItHasNoticedAFailure(t *testing.T) {
+	t.Parallel()
+	s := watchfulSystem(func(c *protocol.Call) { c.Refuse(errBusy) })
+	s.Tolerates = 1
+	for seed := range uint64(20) {
+		run, err := s.Run(seed + 1)
+		require.NoError(t, err)
+		require.Equal(t, run.plan.minority, run.Violation != nil, "seed %d", run.Seed)
+	}
+}
+
+func TestAToleratedStallHidesNoWrongResponse(t *testing.T) {
+	t.Parallel()
+	s, err := watchfulSystem(func(c *protocol.Call) {
+		if c.Request == "read" {
+			c.Respond("garbage")
+		}
+	}).withDefaults()
+	require.NoError(t, err)
+	s.Without &^= Crashes // so the lab tries a minority
+	found := 0
+	for seed := range uint64(20) {
+		p := s.draw(seed)
+		p.faults, p.minority = nil, true
+		if run := s.play(seed, p, false); run.Violation != nil {
+			require.Equal(t, "linearizability", run.Violation.Property)
+			found += run.Stats.Stalls
+		}
+	}
+	require.Positive(t, found)
 }

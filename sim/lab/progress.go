@@ -49,7 +49,7 @@ func (w *world) awaitResponses(timeouts time.Duration, unready func() string) (l
 		f.kinds = w.system.subject.kinds(f.rng, f.number+1)
 	}
 	for w.run.Violation == nil {
-		idle := w.clients()+w.postponed == 0 && !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.unserved > 0 })
+		idle := w.clients()+w.postponed == 0
 		if lacks = unready(); lacks == "" && len(f.kinds) > 0 {
 			if lacks = fmt.Sprintf("no node responds to a request of the kind %q", f.kinds[0]); idle {
 				w.askAgain()

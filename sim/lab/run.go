@@ -30,6 +30,8 @@ type Run struct {
 	spans    []lin.Span
 	injected []fault  // each with the time and the node that it has hit
 	checked  *checked // nil: the check has panicked
+
+	hitOwnMessage bool // a fault has hit a message that a node has sent to itself
 }
 
 // Stats counts what happened, so that you can see what a test has covered.
@@ -150,6 +152,9 @@ func (r *Run) network() string {
 		if percent > 0 {
 			text += fmt.Sprintf(", %d %% are %s", percent, [...]string{"lost", "duplicated", "overtaken"}[i])
 		}
+	}
+	if r.hitOwnMessage {
+		text += ", also those that a node sends to itself"
 	}
 	return text
 }

@@ -18,25 +18,26 @@ import (
 
 // world is one run while it lasts.
 type world struct {
-	system    *System
-	run       *Run
-	time      *virtual.Timeline
-	dice      prng.Rand // see host.roll
-	net       *virtual.Network
-	hosts     []*host
-	operator  operator
-	records   []record
-	last      time.Duration // see instant
-	postponed int           // requests that wait for their turn
-	end       time.Duration // of the faults and requests that are scheduled
-	uncounted uint64        // events before the present phase, see maxEvents
-	storm     storm
-	finale    finale
-	effects   []effect // see witness
-	safety    running.Checker
-	tracer    *tracer
-	stopped   *Violation // of the first node that has stopped itself
-	restarts  int        // of such nodes
+	system         *System
+	run            *Run
+	time           *virtual.Timeline
+	dice           prng.Rand // see host.roll
+	net            *virtual.Network
+	hosts          []*host
+	operator       operator
+	records        []record
+	last           time.Duration // see instant
+	postponed      int           // requests that wait for their turn
+	end            time.Duration // of the faults and requests that are scheduled
+	beforeMinority int           // records
+	uncounted      uint64        // events before the present phase, see maxEvents
+	storm          storm
+	finale         finale
+	effects        []effect // see witness
+	safety         running.Checker
+	tracer         *tracer
+	stopped        *Violation // of the first node that has stopped itself
+	restarts       int        // of such nodes
 
 	// loses, if not nil, sees each message that is about to arrive, and tells whether a fault has taken it.
 	loses func(to *host, e transport.Envelope) bool
@@ -85,6 +86,10 @@ func (w *world) playScript(script func(), thorough bool) *Run {
 	w.guard(func() {
 		var v *Violation
 		run.checked, v = judge(s.subject, h, thorough || run.Violation != nil)
+		if v != nil && v.Property == "undecided" && run.Stats.Stalls > 0 { // a tolerated stall must not fail the run
+			h.records = w.records[:w.beforeMinority]
+			run.checked, v = judge(s.subject, h, thorough)
+		}
 		if v != nil && (run.Violation == nil || run.Violation.Property != "invariant") {
 			run.Violation = v // it explains a stop or a lack of progress better than these do
 		}
@@ -197,8 +202,10 @@ func (w *world) dismissOldestClient() {
 			oldest = h
 		}
 	}
-	oldest.clients[0].giveUp(context.DeadlineExceeded)
-	oldest.collect()
+	if oldest != nil { // else all still wait at their hosts
+		oldest.clients[0].giveUp(context.DeadlineExceeded)
+		oldest.collect()
+	}
 }
 
 // ended takes the records of a client that has ended. After a refusal it tries the next node.
@@ -235,9 +242,10 @@ func (w *world) hostAt(addr protocol.Addr) *host {
 	return nil
 }
 
+// clients counts the open requests, also those that wait at a busy host.
 func (w *world) clients() (n int) {
 	for _, h := range w.hosts {
-		n += len(h.clients)
+		n += len(h.clients) + h.unserved
 	}
 	return n
 }

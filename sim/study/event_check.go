@@ -79,3 +79,6 @@ func (e Event) Occurrences(before time.Duration) int64 {
 	}
 	return 1 + int64((before-e.At-1)/cmp.Or(e.Every, before))
 }
+
+// BeginsAt tells whether an occurrence of the event begins at a time.
+func (e Event) BeginsAt(at time.Duration) bool { return e.Occurrences(at+1) > e.Occurrences(at) }

@@ -20,7 +20,7 @@ func (t *ProgressTally) Add(other ProgressTally) {
 }
 
 func (t ProgressTally) String() string {
-	return fmt.Sprintf("progress held %d times with all servers, %d with a minority down", t.Healed, t.MinorityDown)
+	return fmt.Sprintf("checks of progress: %d with all servers, %d with a minority down", t.Healed, t.MinorityDown)
 }
 
 // workWithoutMinority stops as many servers as the quorums allow, before any has caught up, and demands progress. It
@@ -46,8 +46,12 @@ func (w *world) workWithoutMinority(r *prng.Rand, wereDown group) {
 		names, lacksVoter = append(names, s.ID), lacksVoter || w.committedConfig.HasVoter(s.ID)
 		s.Crash(0)
 	}
-	if w.demandProgress(fmt.Sprintf("with only %v down", names)) && lacksVoter {
-		w.progress.MinorityDown++
+	condition := fmt.Sprintf("with only %v down", names)
+	if w.demandProgress(condition) {
+		w.runFor(w.failoverTime()) // a variant may stall only when it has noticed the failure, or when a lease has run out
+		if w.demandProgress(condition) && lacksVoter {
+			w.progress.MinorityDown++
+		}
 	}
 	down := w.minority
 	w.minority = nil

@@ -20,7 +20,8 @@ func (c *cluster) isFailover(h *host) bool {
 	}
 	first := h.index == c.roles.Leader
 	return first && c.is(failover) || h == c.leader() && slices.ContainsFunc(c.setup.Events, func(e study.Event) bool {
-		return (e.Verb == study.Crash || e.Verb == study.Kill) && (first && e.NamesFirstLeader() || e.NamesCurrentLeader())
+		return (e.Verb == study.Crash || e.Verb == study.Kill) &&
+			(first && e.NamesFirstLeader() || e.NamesCurrentLeader() && e.BeginsAt(c.Now()-c.began))
 	})
 }
 

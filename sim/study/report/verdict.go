@@ -118,11 +118,11 @@ func (r report) cautions(cells []*study.Cell, q study.Quantity) (lines []string)
 	var lacking []string
 	for _, c := range cells {
 		if runs := basis(r.estimate(q, c), c); runs != "" {
-			lacking = append(lacking, strings.TrimSpace(r.label(c.Label)+" "+runs))
+			lacking = append(lacking, strings.TrimSuffix(runs+" at "+r.label(c.Label), " at "))
 		}
 	}
 	if lacking != nil {
-		lines = append(lines, study.Printable("Warning: only some runs have "+q.Measure+": "+strings.Join(lacking, ", ")))
+		lines = append(lines, study.Printable("Warning: only some runs have "+q.Measure+" "+strings.Join(lacking, ", ")))
 	}
 	if lines = append(lines, r.warnings(cells, q.Measure, q.PercentOf.Get("measure"))...); len(lines) > most {
 		return append(lines[:most], "More violations or warnings stand below the table.")

@@ -118,5 +118,5 @@ func TestACellThatLacksRunsGivesTheirNumber(t *testing.T) {
 	files := flawedFiles(t, "vary: {risk: [1, 9]}\npublished: [{measure: size, value: 980, source: a paper}]")
 	require.Regexp(t, `(?m)^1 +990\n9 +910 \(1 of 4 runs\)$`, files["x.txt"])
 	require.Contains(t, files["x.txt"], "910 (-7 %) (1 of 4 runs)")
-	require.Contains(t, files["size.svg"], "only some runs have size: risk=9 (1 of 4 runs)")
+	require.Contains(t, files["size.svg"], "only some runs have size (1 of 4 runs) at risk=9")
 }
