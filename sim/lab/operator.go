@@ -99,7 +99,10 @@ func (w *world) change(r *prng.Rand, call func(context.Context, *replica.Replica
 		}
 		w.time.After(w.system.Timeout+time.Millisecond, "operator", -1, try)
 		w.hosts[r.IntN(len(w.hosts))].nearestUp().serve(request{}, func(c *client) {
-			w.operator.busy = call(c.co.ctx, replica.Connect(c)) != nil
+			// Attempts overlap at a paused server, so one may end after this change, or during the next.
+			if call(c.co.ctx, replica.Connect(c)) == nil && w.operator.changed == before {
+				w.operator.busy = false
+			}
 		})
 	}
 	w.time.After(0, "operator", -1, try)
