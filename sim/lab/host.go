@@ -138,6 +138,15 @@ func (h *host) settle() {
 	}
 }
 
+// endDiskFault repairs the disk. If an operation has already failed, the node first gets time to stop for that reason.
+func (h *host) endDiskFault() {
+	if h.disk.Failed == "" {
+		h.disk.Repair()
+		return
+	}
+	h.later(h.w.system.Timeout/2, "heal", h.disk.Repair)
+}
+
 // maxRestarts is how often a run restarts nodes that have stopped themselves.
 const maxRestarts = 5
 

@@ -85,3 +85,22 @@ func TestAnExplorationWithoutAResponseFails(t *testing.T) {
 	backup.Timers = 1
 	Explore(t, Protocol(startVR(""), Register), backup)
 }
+
+// patient survives a full disk, and refuses requests until it can write again.
+type patient struct{ lone }
+
+func (n *patient) OnRequest(c *protocol.Call) {
+	if _, err := n.env.Files.Create(n.env.Dir + "/probe"); err != nil {
+		c.Refuse(err)
+		return
+	}
+	c.Respond("ok")
+}
+
+func TestAFullDiskEndsAlthoughItsNodeSurvives(t *testing.T) {
+	t.Parallel()
+	s := Protocol(func(env *protocol.Env) (protocol.Node, error) { return &patient{lone{env: env}}, nil },
+		Model{Request: Register.Request, Step: func(state, _ string) (string, string) { return state, "ok" }})
+	s.Nodes, s.Without = 1, allFaults&^DiskFaults
+	require.Positive(t, statsOf(t, s, 20).Faults["full disk"])
+}

@@ -137,9 +137,7 @@ func (w *world) live() {
 	}
 	w.net.Quality = virtual.Quality{Latency: w.net.Quality.Latency}
 	for _, h := range w.hosts {
-		if h.disk.Failed == "" {
-			h.disk.Repair()
-		}
+		h.endDiskFault()
 	}
 	w.tell("all faults have ended")
 	w.awaitRecovery()
