@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/tier"
+	"concord/protocol"
+	"concord/replica"
 )
 
 // lock counts its holders. "take if free" is the correct command, and "take" leaves the check to the client.
@@ -273,4 +276,22 @@ func TestAnEmptyServerCannotFormASecondCluster(t *testing.T) {
 	}
 	w.hosts[0].replaceDisk()
 	require.Equal(t, namesOf(5)[3:], w.hosts[0].env.Peers)
+}
+
+// A server may stop between its grant of a read and the read. That error reaches the operation without any call.
+func TestAReadOfAServerThatHasJustStoppedIsNotBlamed(t *testing.T) {
+	t.Parallel()
+	s := storeSystem("")
+	s.Nodes, s.Requests, s.Without = 1, 1, allFaults
+	m, stopped := s.subject.(*ownMachine), false
+	run := m.run
+	m.run = func(ctx context.Context, r request, server protocol.Caller, machine any) (any, error) {
+		if live, isLive := server.(*recorder); isLive && !stopped {
+			stopped = true
+			live.c.p.Stop(errDiskFull)
+			return nil, replica.ErrStopped
+		}
+		return run(ctx, r, server, machine)
+	}
+	require.Equal(t, "stopped", firstFailure(t, s).Violation.Property)
 }
