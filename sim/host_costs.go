@@ -8,7 +8,8 @@ import (
 	"concord/wire"
 )
 
-// crowd makes each simulated client agent stand for many. A server then spends as much on its work as on theirs.
+// crowd makes each simulated client agent stand for many. A server then spends as much on one agent as on all that it
+// stands for.
 type crowd struct {
 	agents, simulated int
 	charged           bool // until then, the work takes no time

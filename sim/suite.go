@@ -113,7 +113,7 @@ func (o Options) activeSuites() []*suite {
 	return slices.DeleteFunc(slices.Clone(suites), func(s *suite) bool { return !o.runs(s) && !o.borrowsFaults(s) })
 }
 
-// commonChecks are those of the main suite. Restores undo writes whichever suite has brought them.
+// commonChecks returns the main suite's settings of the checks. Restores undo writes whichever suite has brought them.
 func (o Options) commonChecks() commonChecks {
 	c := o.mainSuite().common
 	c.undoesWrites = slices.ContainsFunc(o.activeSuites(), func(s *suite) bool { return s.common.undoesWrites })

@@ -10,7 +10,7 @@ import "concord/internal/prng"
 // Workloads: contenders that lead for one lock-delay after each acquire, and writers of keys with TTLs, also of keys
 // that consist of digits.
 //
-// Faults: those of restoreSuite. The preset restores older and newer archives every few seconds, also into a rebuilt
+// Faults: none of its own. The preset restores older and newer archives every few seconds, also into a rebuilt
 // cluster.
 //
 // Checks:

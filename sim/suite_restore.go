@@ -14,7 +14,7 @@ import (
 // Promise: a restore brings back exactly the saved state, clients see a linearizable history between two restores, and a
 // secondary datacenter follows the primary.
 //
-// Workloads: only those whose checks know that a restore undoes acknowledged writes.
+// Workloads: only the actors whose checks know that a restore undoes acknowledged writes.
 //
 // Faults:
 //   - save: an operator takes an archive from any server.

@@ -27,7 +27,7 @@ func (s *System) drawFreedoms(r *prng.Rand, p *plan) freedoms {
 	return f
 }
 
-// lines describes the freedoms that a run has used. Shrinking leaves only those that its violation needs.
+// lines describes the freedoms that a run has used. Shrinking leaves only the freedoms that its violation needs.
 func (f freedoms) lines() (lines []string) {
 	if f.origins {
 		lines = append(lines, "each clock begins anywhere, also after a restart")

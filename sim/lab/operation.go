@@ -102,7 +102,7 @@ func (m *ownMachine) perform(c *client) {
 	from := c.p.commands
 	value, err := m.run(c.co.ctx, c.request, server, c.p.machine)
 	op.response, op.erred = output(value, err), err != nil
-	stopped := !c.p.alive() && errors.Is(err, replica.ErrStopped) // a read gets that without a call
+	stopped := errors.Is(err, replica.ErrStopped) // a read gets that without a call, before the host learns of the stop
 	switch {
 	case c.gaveUp == errNodeDown || stopped ||
 		slices.ContainsFunc(server.errors, func(e error) bool { return errors.Is(err, e) }):

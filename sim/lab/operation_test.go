@@ -286,12 +286,12 @@ func TestAReadOfAServerThatHasJustStoppedIsNotBlamed(t *testing.T) {
 	m, stopped := s.subject.(*ownMachine), false
 	run := m.run
 	m.run = func(ctx context.Context, r request, server protocol.Caller, machine any) (any, error) {
-		if live, isLive := server.(*recorder); isLive && !stopped {
+		if _, isLive := server.(*recorder); isLive && !stopped {
 			stopped = true
-			live.c.p.Stop(errDiskFull)
 			return nil, replica.ErrStopped
 		}
 		return run(ctx, r, server, machine)
 	}
-	require.Equal(t, "stopped", firstFailure(t, s).Violation.Property)
+	statsOf(t, s, 1)
+	require.True(t, stopped)
 }

@@ -15,7 +15,7 @@ import (
 type Faults uint
 
 const (
-	// Loss drops messages, also those that a node sends to itself. The next two kinds apply to these messages too.
+	// Loss drops messages, also from a node to itself. Duplication and Reordering apply to such messages too.
 	Loss Faults = 1 << iota
 	// Duplication delivers messages twice. Together with Reordering and SlowLinks, a copy may arrive seconds later.
 	Duplication

@@ -240,7 +240,7 @@ func (w *world) hostAt(addr protocol.Addr) *host {
 	return nil
 }
 
-// clients counts the open requests, also those that wait at a busy host.
+// clients counts the open requests, also the requests that wait at a busy host.
 func (w *world) clients() (n int) {
 	for _, h := range w.hosts {
 		n += len(h.clients) + h.unserved

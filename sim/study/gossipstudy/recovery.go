@@ -38,7 +38,7 @@ func (s *Setup) longestSuspicion() time.Duration {
 	return time.Duration(s.SuspicionMult*max(1, s.SuspicionMaxMult)*digits+s.AwarenessMax+1) * s.ProbeInterval
 }
 
-// healthyHosts are those that should run, and are not slow.
+// healthyHosts are the hosts that should run, and are not slow.
 func (r *run) healthyHosts() []*pool.Host { return r.present(r.w.Hosts[r.Slow:]) }
 
 // hasLostMember tells whether a healthy member has stopped itself.
