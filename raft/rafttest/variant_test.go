@@ -8,14 +8,29 @@ import (
 	"concord/raft"
 )
 
-func TestTheJudgeTakesATypeOfMessageThatItDoesNotKnow(t *testing.T) {
-	require.EqualValues(t, "unknown-200", messageOf(&raft.Message{Type: 200}).Type)
+func TestAServerKeepsItsSettingsAndWaivers(t *testing.T) {
+	t.Parallel()
+	started := map[raft.ID][]raft.Rules{}
+	in := &Interpreter{Observe: func(e Event) {
+		if e.Kind == Stepped && e.Observation.Started != nil {
+			started[e.Server.ID] = append(started[e.Server.ID], e.Observation.Config.Without)
+		}
+	}}
+	require.NotContains(t, in.Exec("set a.prevote=off\nwaive vote-is-due\ncluster a b\ncrash a\nstart a\nwipe a\nstart a"),
+		"error")
+	require.Equal(t, map[raft.ID][]raft.Rules{"a": {raft.PreVote, raft.PreVote, raft.PreVote}, "b": {0}}, started)
+	require.Equal(t, "vote-is-due (choice)", in.Cluster().Server("a").Judge.Waived.String())
 }
 
-func TestAReadOfAScriptMustSeeEachEarlierCommit(t *testing.T) {
-	in := NewInterpreter()
-	require.NotRegexp(t, "violated|error", in.Exec("cluster a b c\nelect a\nisolate c\npropose a x\nsettle\ncrash a\ncrash b\n"+
-		"read c 1\nread c 2 after=1"))
-	c := in.Cluster().Server("c")
-	require.Equal(t, map[uint64]uint64{1: c.Node.CommitIndex() + 1, 2: 1}, c.after)
+func TestBadVariants(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]string{
+		"set a.prevot=off":                      `did you mean "prevote"`,
+		"set c.prevote=off\ncluster a b":        `there is no server "c"`,
+		"set a.election-timeout=1ms\ncluster a": "server a: raft: ElectionTimeout",
+		"cluster a\nset prevote=off":            "before the first server",
+		"waive everything":                      `unknown rule "everything"`,
+	} {
+		require.Regexp(t, "\nerror: bad variant: .*"+want, Golden(script+"\n----"))
+	}
 }
