@@ -168,6 +168,18 @@ func TestCommandLinesOfConcord2Run(t *testing.T) {
 	}
 }
 
+// Scripts read these lines, which concord.6 printed too.
+func TestAWalkCountsItsChecksOfProgressApartFromItsResult(t *testing.T) {
+	for option, want := range map[string]string{
+		"-seeds=3": `^3 walks from seed 1, 0 failed, [\d.]+m?s\n$`, "-seed=1": `^seed 1: all properties hold\n$`,
+	} {
+		out, errs := filepath.Join(t.TempDir(), "out"), filepath.Join(t.TempDir(), "errors")
+		require.Zero(t, callInto(t, out, errs, "walk", option))
+		require.Regexp(t, want, read(t, out))
+		require.Regexp(t, `^checks of progress: \d+ with all servers, \d+ with a minority down\n$`, read(t, errs))
+	}
+}
+
 func TestAnIdleSettingOfAFileOnlyCausesAWarning(t *testing.T) {
 	const options = `{"options": {"servers": 1, "duration_ns": "1s"%s}}`
 	want, _ := observe(t, "-quiet", "-repro", file(t, fmt.Sprintf(options, "")))

@@ -172,10 +172,14 @@ func (c *command) many() (code int) {
 	if failed == 0 {
 		c.printSituations()
 	}
-	fmt.Fprintf(c.out, "%d walks from seed %d, %d failed, %v; %v\n", taken, c.from, failed,
-		time.Since(began).Round(time.Millisecond), c.progress)
+	c.printProgress()
+	fmt.Fprintf(c.out, "%d walks from seed %d, %d failed, %v\n", taken, c.from, failed,
+		time.Since(began).Round(time.Millisecond))
 	return code
 }
+
+// printProgress writes to standard error, because scripts read the lines of the standard output.
+func (c *command) printProgress() { fmt.Fprintln(os.Stderr, c.progress) }
 
 func (c *command) one() (code int) {
 	w := c.walk(c.seed)
@@ -187,7 +191,8 @@ func (c *command) one() (code int) {
 		fmt.Fprintf(c.out, "shrunk from %d moves to %d: %v\n", f.Moves, len(w.Moves), w.Run())
 	} else {
 		c.printSituations()
-		fmt.Fprintf(c.out, "seed %d: all properties hold; %v\n", c.seed, c.progress)
+		c.printProgress()
+		fmt.Fprintf(c.out, "seed %d: all properties hold\n", c.seed)
 	}
 	w.Tally, w.Situations, w.Recorder = nil, nil, &trace.Recorder{}
 	_ = w.Run() // it fails as above
