@@ -16,16 +16,20 @@ var choices = []string{"anti-entropy", "bounded queues", "bystander", "catch-up"
 
 // Choices returns the checks of whole agents that a variant may waive. They are named after their Failure.Invariant.
 func Choices() (rules []*spec.Rule) {
+	all := allPromises()
 	for _, name := range choices {
-		rules = append(rules, choiceOf(name))
+		rule := choiceOf(name)
+		rule.Text = all[name].text
+		rules = append(rules, rule)
 	}
 	return rules
 }
 
+// choiceOf returns the rule by which a variant waives a promise, without its text.
 func choiceOf(promise string) *spec.Rule {
 	// In walks, "fresh reads" is a safety property. Here it is a bound on time, so its waiver has another name.
 	name := strings.ReplaceAll(strings.Replace(promise, "fresh reads", "timely reads", 1), " ", "-")
-	return &spec.Rule{Name: name, Kind: spec.Choice, Text: promises[promise].text}
+	return &spec.Rule{Name: name, Kind: spec.Choice}
 }
 
 // waives looks at the choices first, because a rule of a specification may have the name of another promise.
