@@ -261,6 +261,7 @@ func TestServerMovesToADeadMembersAddress(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.startAll()
 		c.add("c", 5)
+		c.add("b", 1) // b finds its cluster after the move only if it has the configuration
 		dead := c.status("c").Raft.ID
 		c.lose("c")
 		c.stop("b")
