@@ -36,6 +36,12 @@ var faultKinds = []faultKind{
 	{"transfer", Membership, transfer},
 }
 
+// injection is a fault with the time and the node that it has hit.
+type injection struct {
+	timed fault
+	cue   int // that has set it off; 0: none
+}
+
 // inject begins a fault at a host. after is what has set it off, if anything.
 func (w *world) inject(f fault, h *host, after string) {
 	w.noteSettled()
@@ -44,7 +50,8 @@ func (w *world) inject(f fault, h *host, after string) {
 		return
 	}
 	w.run.Stats.Faults[f.kind.name]++
-	w.run.injected = append(w.run.injected, fault{at: w.time.Now(), lasts: f.lasts, kind: f.kind, node: h.index, n: f.n})
+	timed := fault{at: w.time.Now(), lasts: f.lasts, kind: f.kind, node: h.index, n: f.n}
+	w.run.injected = append(w.run.injected, injection{timed, f.cue})
 	if after != "" {
 		after = "after " + after + ": "
 	}

@@ -24,12 +24,13 @@ type Run struct {
 	Hash  string
 	Stats Stats
 
-	system   *System
-	plan     plan
-	records  []record
-	spans    []lin.Span
-	injected []fault  // each with the time and the node that it has hit
-	checked  *checked // nil: the check has panicked
+	system    *System
+	plan      plan
+	records   []record
+	spans     []lin.Span
+	injected  []injection
+	cuesFired []time.Duration // when each cue has fired
+	checked   *checked        // nil: the check has panicked
 
 	hitOwnMessage bool // a fault has hit a message that a node has sent to itself
 }

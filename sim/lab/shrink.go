@@ -2,6 +2,7 @@ package lab
 
 import (
 	"slices"
+	"time"
 
 	"concord/sim/virtual"
 )
@@ -24,18 +25,21 @@ func (r *Run) Shrink() *Run {
 		s.minimize()
 	}
 	// Some requests are only there to set off a cue. A fault that says what it follows explains more, though.
-	if cued := s.best; len(cued.plan.usedCues()) > 0 && s.try(func(p *plan) { p.faults = cued.injected }) {
-		if s.minimize(); len(s.best.plan.requests) == len(cued.plan.requests) {
+	if cued := s.best; s.dropCues() {
+		if s.minimize(); len(s.best.plan.requests) == len(cued.plan.requests) && cued.plan.isShort() {
 			s.best = cued
 		}
 	}
 	// Some steps are only there because the nodes' timeouts would be others without them. With other draws they can go.
-	for s.runs < maxShrinks && len(s.best.plan.requests)+len(s.best.plan.faults) > fewSteps {
-		s.draw++
-		s.minimize()
+	for s.runs < maxShrinks && !s.best.plan.isShort() {
+		if s.draw++; s.try(func(*plan) {}) { // a rare failure shows with few draws, and this finds them with one run each
+			s.minimize()
+		}
 	}
 	return s.best
 }
+
+func (p *plan) isShort() bool { return len(p.requests)+len(p.faults) <= fewSteps }
 
 type shrinker struct {
 	best *Run
@@ -79,6 +83,41 @@ func (s *shrinker) minimize() {
 			return s.try(func(p *plan) { p.requests = kept })
 		})
 	}
+}
+
+// dropCues frees the faults from as many of the first cues as it can. The last cues may have to stay, because no time
+// places a fault within a step.
+func (s *shrinker) dropCues() bool {
+	run := s.best
+	for n := len(run.plan.usedCues()); n > 0; n-- {
+		if s.try(func(p *plan) { *p = run.withoutCues(n) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutCues returns a plan in which the faults of the first n cues have the times and the nodes that they have hit.
+// Unless requests follow cues, these cues go, and the next cue begins to wait just before it has fired.
+func (r *Run) withoutCues(n int) plan {
+	p, dropped := r.plan, 0
+	if n < len(r.cuesFired) && !slices.ContainsFunc(p.requests, func(q request) bool { return q.cue > 0 }) {
+		p.cues, dropped = slices.Clone(p.cues[n:]), n
+		p.cues[0].rest, p.cues[0].skip = max(0, r.cuesFired[n]-time.Nanosecond), 0
+	}
+	p.faults = nil
+	for _, f := range r.injected {
+		if f.cue <= n {
+			p.faults = append(p.faults, f.timed)
+		}
+	}
+	for _, f := range r.plan.faults {
+		if f.cue > n {
+			f.cue -= dropped
+			p.faults = append(p.faults, f)
+		}
+	}
+	return p
 }
 
 // lastAttempts returns the requests that were made, each with the time and the node of its last attempt.

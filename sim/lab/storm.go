@@ -103,6 +103,7 @@ func (w *world) responder() *host {
 func (w *world) fire(actor, peer *host, what string) {
 	s := &w.storm
 	s.fired, s.armed, s.seen = s.fired+1, false, 0
+	w.run.cuesFired = append(w.run.cuesFired, w.time.Now())
 	if peer == nil {
 		peer = w.hosts[(actor.index+1+s.fired%max(1, len(w.hosts)-1))%len(w.hosts)]
 	}
