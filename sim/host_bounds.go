@@ -27,7 +27,7 @@ func (c CPU) bounds() (b node.Bounds) {
 	return b
 }
 
-// scaleBounds gives them to a node. Those of Raft keep their proportions to the others.
+// scaleBounds gives the bounds to a node. Raft's bounds keep their proportions to the node's other bounds.
 func (c CPU) scaleBounds(cfg *node.Config) {
 	if cfg.Bounds = c.bounds(); c.EntryKiB > 0 {
 		cfg.Raft.MaxAppendBytes, cfg.Raft.MaxInflightBytes = cfg.Bounds.UnappliedBytes/4, cfg.Bounds.CommittedBytes/4

@@ -94,7 +94,7 @@ func (o *Options) dropIdleFaults(given []string) {
 	o.Schedule = slices.DeleteFunc(o.Schedule, func(f Fault) bool { return lacks[f.Kind] != "" })
 }
 
-// idle names the settings that have no effect on the run. given are the paths of those that a file has.
+// idle names the settings that have no effect on the run. given are the paths of the settings that a file has.
 func (o Options) idle(given []string) (errs []error) {
 	idle := func(path, why string) { errs = append(errs, fmt.Errorf("%s has no effect: %s", path, why)) }
 	faults, lacks := o.faultsToMake(), o.lacks()

@@ -14,7 +14,8 @@ import (
 type suite struct {
 	// key is the option that turns the suite on, by its path in a run's file.
 	key string
-	// guest tells that the suite is never the main one. It runs if the main suite has a workload with its key.
+	// guest tells that the suite is never the main suite. A guest runs if the main suite has a workload with the
+	// guest's key.
 	guest bool
 	// workloads make the actors. Their order is part of what a seed means.
 	workloads []workload

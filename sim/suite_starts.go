@@ -55,7 +55,7 @@ var startsSuite = &suite{
 // startFaultKinds start agents again beside instances that must get no traffic.
 var startFaultKinds = []faultKind{{"unfit-start", second, 2 * second, (*nemesis).unfitStart}}
 
-// starts is the suite's preset. It has no other faults, so that its deadlines can be those of the manual.
+// starts is the suite's preset. It has no other faults, so that the manual's deadlines apply.
 func starts(seed uint64) Options {
 	r := prng.New(seed).Fork("options/starts")
 	o := base("starts", seed, r)

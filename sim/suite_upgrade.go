@@ -146,7 +146,8 @@ func (u *upgrade) boots(h *Host) {
 		predatesLevels: has < level.Concord4 && !u.w.Options.Upgrade.RecordsLevels}
 }
 
-// ofNewServer is the release of a server with a new ID. The founders have the former one, and later ones have either.
+// ofNewServer is the release of a server with a new ID. The founders have the former release, and later servers
+// have either release.
 func (u *upgrade) ofNewServer(h *Host) uint8 {
 	if h.generation == 1 {
 		return u.former

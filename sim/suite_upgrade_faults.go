@@ -44,8 +44,8 @@ func (n *nemesis) rollBack(r *prng.Rand) string {
 	return n.changeRelease(r, level.Newest, n.w.upgrade().former)
 }
 
-// changeRelease takes any server that has one release, and gives it the other. One that is down stays so until its
-// fault ends.
+// changeRelease takes any server that has the release from, and gives it the release to. A server that is down stays
+// down until its fault ends.
 func (n *nemesis) changeRelease(r *prng.Rand, from, to uint8) string {
 	u := n.w.upgrade()
 	servers := u.running(from)

@@ -80,8 +80,9 @@ type System struct {
 	// 0.1 to 50, or [None] for clocks of equal speed. The default is 4. Two clocks may differ by twice as much, so a
 	// lease needs that margin.
 	DriftPercent float64
-	// Tolerates is how many nodes may be down for good while the others must still respond to every kind of request.
-	// These nodes fail one Timeout after all have recovered from the other faults. With [None], no node fails for good.
+	// Tolerates is how many nodes may be down for good while the running nodes must still respond to every kind of
+	// request. The nodes fail one Timeout after the cluster has recovered from the other faults. With [None], no node
+	// fails for good.
 	//
 	// For a [Machine], the default is a minority. For a [Protocol], the default is only to report a stall of 5 timeouts
 	// while a minority is down, and to try nothing if Without has Crashes.

@@ -30,8 +30,8 @@ func (s *System) tolerance(nodes int) (failures int, demanded bool) {
 	return minority, false
 }
 
-// workWithoutMinority lets some nodes of a recovered cluster fail for good, and asks the others for every kind of
-// request: at once, and again later.
+// workWithoutMinority lets some nodes of a recovered cluster fail for good, and asks the running nodes for every kind
+// of request: at once, and again later.
 func (w *world) workWithoutMinority() {
 	r, members := prng.New(w.run.Seed).Fork("minority"), w.wanted()
 	failures, demanded := w.system.tolerance(len(members))

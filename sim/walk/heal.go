@@ -55,8 +55,8 @@ func (w *world) heal(r *prng.Rand) {
 	}
 }
 
-// restore also undoes the retiming. Without pre-votes, a server with a short log and half the timeout of the others
-// would restart their timers for ever.
+// restore also undoes the retiming. Without pre-votes, a server with a short log and half the timeout of the other
+// servers would restart their timers for ever.
 func (w *world) restore(s *rafttest.Server) {
 	cfg := w.configs[s.ID]
 	cfg.ElectionTimeout *= 2
