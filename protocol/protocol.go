@@ -14,7 +14,8 @@
 // The network may lose, delay, reorder and duplicate messages, but does not change them. That also holds for the
 // messages that a node sends to itself. A node may crash at any moment. It then starts again with only what it has saved.
 //
-// The folder examples has Paxos, Multi-Paxos, ABD and primary-backup. Package concord/replica is a Node, too.
+// The folder examples has Paxos, Multi-Paxos, PigPaxos, ABD, primary-backup, chain replication and CRAQ. Package
+// concord/replica is a Node, too.
 package protocol
 
 import (
@@ -39,8 +40,8 @@ type Addr = transport.Addr
 // Protocol starts a node, for the first time or after a crash.
 type Protocol func(*Env) (Node, error)
 
-// Node is one machine's part in a protocol. It may also be a [Flusher], a [PeerWatcher], an [Interrupter], a [Leader]
-// or an io.Closer.
+// Node is one machine's part in a protocol. It may also be a [Flusher], a [PeerWatcher], an [Interrupter], a [Leader],
+// a [Specialist] or an io.Closer.
 type Node interface {
 	// OnMessage takes a message, which then belongs to the node.
 	OnMessage(from Addr, message []byte)
@@ -64,6 +65,16 @@ type Interrupter interface{ Interrupt() }
 type Leader interface {
 	// Leads returns the highest term, ballot or view that the node knows, and whether it takes itself for the leader.
 	Leads() (term uint64, leads bool)
+}
+
+// Specialist is a Node of a protocol whose nodes have different roles, such as the head and the tail of a chain. A study
+// sends each request to a random node whose role takes it, and names the role that limits the throughput.
+type Specialist interface{ Role() Role }
+
+// Role is what a node does for clients now. A node that takes neither reads nor writes gets no requests from a study.
+type Role struct {
+	Name          string
+	Reads, Writes bool
 }
 
 // Timeouts are those of a protocol with elections. A study gives a protocol the same ones as Raft.
@@ -92,6 +103,9 @@ type Host interface {
 	Stop(error)
 }
 
+// Charger is a Host with a model of its processor. See [Env.Charge].
+type Charger interface{ Charge(time.Duration) }
+
 // Env is all that a node may use of the world.
 type Env struct {
 	Host
@@ -107,6 +121,14 @@ type Env struct {
 
 // Send sends a message to a node, which may be this one. The message must not be changed afterwards.
 func (e *Env) Send(to Addr, message []byte) { e.SendOn(transport.Ordinary, to, message) }
+
+// Charge tells a study that the node computes for a time, as it would to verify a signature. Its later effects and inputs
+// wait until then. The runner and the lab ignore it.
+func (e *Env) Charge(work time.Duration) {
+	if c, ok := e.Host.(Charger); ok {
+		c.Charge(work)
+	}
+}
 
 // SendJSON sends a value as JSON, which the lab's traces can show. Only exported fields are sent.
 func (e *Env) SendJSON(to Addr, v any) {
