@@ -41,6 +41,14 @@ func (a *Agenda[T]) Add(at time.Duration, what T) {
 	a.h = h
 }
 
+// First returns the time of the first event, or end if no event comes earlier.
+func (a *Agenda[T]) First(end time.Duration) time.Duration {
+	if len(a.h) == 0 {
+		return end
+	}
+	return min(a.h[0].at, end)
+}
+
 // Until takes out all events up to end, one after another. An event may add more.
 func (a *Agenda[T]) Until(end time.Duration) iter.Seq2[time.Duration, T] {
 	return func(yield func(time.Duration, T) bool) {

@@ -16,6 +16,8 @@ type Plan struct {
 	Of         *Subject
 	Dimensions []Dimension
 	Cells      []*Cell
+
+	progress *progress
 }
 
 // Cell is one combination of settings.
@@ -49,7 +51,7 @@ func (s Study) Plan(subjects []*Subject, read func(name string) (string, error))
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Study: s, Of: subject}
+	p := &Plan{Study: s, Of: subject, progress: &progress{underWay: map[int]float64{}}}
 	variants, err := p.variants()
 	if err != nil {
 		return nil, err

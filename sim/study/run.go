@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"concord/internal/invariant"
@@ -28,7 +29,9 @@ func (p *Plan) Run(ctx context.Context, parallel int, progress func(done int)) e
 	work := func() {
 		for job := int(begun.Add(1)) - 1; job < p.Total() && ctx.Err() == nil; job = int(begun.Add(1)) - 1 {
 			o := outcome{job: job}
-			o.result, o.err = p.Cells[job%len(p.Cells)].Run(p.From + uint64(job/len(p.Cells)))
+			o.result, o.err = p.Cells[job%len(p.Cells)].watch(p.From+uint64(job/len(p.Cells)),
+				func(share float64) { p.progress.set(job, share*p.weight(job)) })
+			p.progress.finish(job, p.weight(job))
 			select {
 			case outcomes <- o:
 			case <-ctx.Done():
@@ -53,8 +56,17 @@ func (p *Plan) Run(ctx context.Context, parallel int, progress func(done int)) e
 	return nil
 }
 
+// InRealTime tells whether the cell's runs are those of real processes.
+func (c *Cell) InRealTime() bool {
+	r, ok := c.Setup.(Real)
+	return ok && r.InRealTime()
+}
+
 // Workers is how many of at most so many runs go at a time.
 func (p *Plan) Workers(parallel int) int {
+	if slices.ContainsFunc(p.Cells, (*Cell).InRealTime) {
+		return 1
+	}
 	if p.Parallel > 0 {
 		parallel = min(parallel, p.Parallel)
 	}
@@ -62,7 +74,9 @@ func (p *Plan) Workers(parallel int) int {
 }
 
 // Run simulates one seed.
-func (c *Cell) Run(seed uint64) (r Result, err error) {
+func (c *Cell) Run(seed uint64) (Result, error) { return c.watch(seed, func(float64) {}) }
+
+func (c *Cell) watch(seed uint64, progress func(share float64)) (r Result, err error) {
 	defer func() {
 		if broken := recover(); broken != nil { // an invariant of the protocol
 			err = errors.New(invariant.Describe(broken))
@@ -71,6 +85,9 @@ func (c *Cell) Run(seed uint64) (r Result, err error) {
 			err = fmt.Errorf("%v: %w", c.Label.With(Pair{"seed", fmt.Sprint(seed)}), err)
 		}
 	}()
+	if l, ok := c.Setup.(Lengthy); ok {
+		return l.Watch(seed, progress)
+	}
 	return c.Setup.Run(seed)
 }
 

@@ -72,6 +72,7 @@ type Plot struct {
 	Kind     string `yaml:"kind,omitempty"`
 	Quantity `yaml:",inline"`
 	// X is the dimension along which lines and bars go, by default the first. The others tell the lines apart.
+	// X may also be a measure, such as requests. Each line then joins the cells that differ only in their load.
 	X string `yaml:"x,omitempty"`
 	// Where selects cells by the values of dimensions. A list selects several.
 	Where Pairs `yaml:"where,omitempty"`

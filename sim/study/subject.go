@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"concord/internal/setting"
 	"concord/sim/trace"
@@ -32,6 +33,10 @@ type Subject struct {
 	Rules []Rule
 	// Measures are all that a run may report, the most important first.
 	Measures []Measure
+	// Loads are the settings that raise the load, the most direct first. A report looks for the peak of the throughput along such a setting.
+	Loads []string
+	// Essentials are the settings without which a throughput means nothing. A plot about capacity names their defaults.
+	Essentials []string
 }
 
 // Preset is a named set of values for all settings.
@@ -51,6 +56,8 @@ type Measure struct {
 	OverTime bool
 	// Appended puts its column of the CSV file behind the hash, so that the columns of earlier releases keep their places.
 	Appended bool
+	// OfCapacity tells that it is about the limits of the hosts. A report shows it on request, or for Result.AboutCapacity.
+	OfCapacity bool
 }
 
 // Setup has a value for each setting.
@@ -90,6 +97,20 @@ type Drawable interface {
 	Trace(seed uint64) ([]trace.Event, error)
 }
 
+// Lengthy is a Setup whose runs may take long.
+type Lengthy interface {
+	// Estimate returns how long a run may take on an ordinary core.
+	Estimate() time.Duration
+	// Watch is Run, and calls progress with the share of the run that is done.
+	Watch(seed uint64, progress func(share float64)) (Result, error)
+}
+
+// Real is a Setup that may run in real time. Such a run needs the machine for itself, and no seed repeats it.
+type Real interface{ InRealTime() bool }
+
+// RunOn is the setting that chooses between the simulator and real sockets. The other two are its values.
+const RunOn, OnSimulator, OnSockets = "run-on", "simulator", "sockets"
+
 // NoEffect is the error of a given setting that cannot change a run. A study refuses the setting unless it matters in
 // another cell, so that "-fanout=5 -vary extra-gossip=on,off" runs.
 type NoEffect struct{ Setting, Needs string }
@@ -117,6 +138,17 @@ type Result struct {
 	Caveats map[string]string
 	// Marks are the events that the plots of its series show.
 	Marks Events
+
+	// AboutCapacity tells that the run's settings are meant to load the hosts, so that a report shows their limits unasked.
+	AboutCapacity bool
+	// Utilizations has each resource of each host.
+	Utilizations []Utilization
+	// Troubles mark the run's point, in a report about capacity.
+	Troubles []Trouble
+	// Unbounded are the measures that have no value, because overload makes them grow with the duration.
+	Unbounded []string
+	// Simplifications are clauses such as "the runs had no faults". They stand below each plot.
+	Simplifications []string
 }
 
 // Violation is a safety property that a run has broken, and how.

@@ -133,8 +133,10 @@ func (p *Plan) checkPlot(plot *Plot) error {
 	err := cmp.Or(setting.OneOf("kind", cmp.Or(plot.Kind, "bars"), []string{"lines", "bars", "cdf", "series"}),
 		setting.OneOf("log", cmp.Or(plot.Log, "x"), []string{"x", "y", "xy"}),
 		p.checkQuantity(&plot.Quantity), p.checkWhere(&plot.Where))
-	if plot.X != "" {
-		err = cmp.Or(err, p.checkDimension(plot.X))
+	if plot.X != "" && p.Across(*plot) == "" {
+		if unknown := p.checkDimension(plot.X); unknown != nil {
+			err = cmp.Or(err, fmt.Errorf("%w; x may also be a measure", unknown))
+		}
 	}
 	if err != nil {
 		return err
@@ -144,7 +146,9 @@ func (p *Plan) checkPlot(plot *Plot) error {
 	switch numbers, _ := x.Numbers(); {
 	case kind == "series" && !m.OverTime:
 		return fmt.Errorf("%s is not measured over time: choose another kind than series", m.Name)
-	case kind == "lines" && numbers == nil:
+	case p.Across(*plot) != "" && kind != "lines":
+		return errors.New("a measure as x needs the kind lines")
+	case kind == "lines" && numbers == nil && p.Across(*plot) == "":
 		return errors.New("lines need a varied setting with numbers as x: choose bars")
 	case kind == "cdf" && plot.Statistic != "":
 		return errors.New("a cdf shows all runs: leave out the statistic")
@@ -156,8 +160,25 @@ func (p *Plan) checkPlot(plot *Plot) error {
 	return nil
 }
 
-// Shape returns the kind of a plot, and the dimension along which it goes.
+// Across returns the measure on the horizontal axis of a plot, or "" if that axis is a dimension.
+func (p *Plan) Across(plot Plot) string {
+	if _, err := p.Of.Measure(plot.X); err != nil || p.Dimension(plot.X).Values != nil {
+		return ""
+	}
+	return plot.X
+}
+
+// Shape returns the kind of a plot, and the dimension along which it goes. If a measure is the horizontal axis, a line
+// goes along the load, or else along the first dimension with numbers.
 func (p *Plan) Shape(plot Plot) (kind string, x Dimension) {
+	if p.Across(plot) != "" {
+		for _, d := range append([]Dimension{p.Loads()}, p.Dimensions...) {
+			if numbers, _ := d.Numbers(); numbers != nil && x.Name == "" && d.Index(plot.Where.Get(d.Name)) < 0 {
+				x = d
+			}
+		}
+		return cmp.Or(plot.Kind, "lines"), x
+	}
 	x = p.Dimension(plot.X)
 	for _, d := range p.Dimensions {
 		if x.Name == "" && d.Index(plot.Where.Get(d.Name)) < 0 {

@@ -6,6 +6,7 @@ import "time"
 type bottleneck struct {
 	rate int           // bytes per second
 	free time.Duration // when its queue is empty
+	used time.Duration // by all bytes that it has been given
 }
 
 // thinLink connects a host to all others.
@@ -19,8 +20,18 @@ const MaxQueueDelay = 500 * time.Millisecond
 
 // pass queues bytes that arrive at a time, and returns when they have passed.
 func (b *bottleneck) pass(at time.Duration, size int) time.Duration {
-	b.free = max(b.free, at) + time.Duration(size)*time.Second/time.Duration(b.rate)
+	takes := time.Duration(size) * time.Second / time.Duration(b.rate)
+	b.free, b.used = max(b.free, at)+takes, b.used+takes
 	return b.free
+}
+
+// Busy returns for how long each direction of a host's thin link has carried bytes so far.
+func (n *Network) Busy(host int) (in, out time.Duration) {
+	t := n.thin[host]
+	if t == nil {
+		return 0, 0
+	}
+	return t.in.used - max(0, t.in.free-n.t.now), t.out.used - max(0, t.out.free-n.t.now)
 }
 
 // Throttle puts a host behind a thin link of so many bytes a second each way. It replaces an earlier one.

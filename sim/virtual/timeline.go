@@ -75,6 +75,9 @@ func (t *Timeline) Step(end time.Duration) bool {
 	return false
 }
 
+// Next returns the time of the next event, or end if no event comes earlier.
+func (t *Timeline) Next(end time.Duration) time.Duration { return t.agenda.First(end) }
+
 // Stop ends the run: no further event runs, and the time stands still.
 func (t *Timeline) Stop() { t.stopped = true }
 

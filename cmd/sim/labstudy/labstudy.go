@@ -17,6 +17,7 @@ import (
 	"regexp"
 	"runtime/debug"
 	"slices"
+	"strings"
 
 	"concord/cmd/sim/arguments"
 	command "concord/cmd/sim/study"
@@ -27,7 +28,8 @@ import (
 )
 
 // Protocol is one that the lab can test as lab.Protocol(start, lab.Register). If it has leaders, its nodes implement
-// [protocol.Leader]. Runs are concurrent, so nodes must share no variables.
+// [protocol.Leader]. If they have roles, they implement [protocol.Specialist]. Runs are concurrent, so nodes must share no
+// variables.
 type Protocol struct {
 	// Name is its value of the setting "protocol".
 	Name string
@@ -35,9 +37,12 @@ type Protocol struct {
 	Start protocol.Protocol
 	// WithTimeouts replaces Start, for a protocol that takes the study's timeouts.
 	WithTimeouts func(protocol.Timeouts) protocol.Protocol
+	// Reads is a phrase for the report, such as "at the tail, from its own state". A ranking of throughputs depends on it.
+	Reads string
 }
 
-// Main runs the command line, and exits.
+// Main runs the command line, and exits. With -sockets it starts the program again for each node, so what the program does
+// before Main must not depend on its arguments, and must print nothing to standard output.
 func Main(protocols ...Protocol) {
 	arguments.Program, arguments.Package = "labstudy", "."
 	if info, ok := debug.ReadBuildInfo(); ok && info.Path != "command-line-arguments" {
@@ -57,7 +62,11 @@ func Main(protocols ...Protocol) {
 var validName = regexp.MustCompile(`^[A-Za-z][\w-]*$`)
 
 func withExamples(protocols []Protocol) ([]raftstudy.Protocol, error) {
-	all := slices.Clone(command.Protocols)
+	// A program may be older than an example of the same name, so only Multi-Paxos has always been taken.
+	all := slices.DeleteFunc(slices.Clone(command.Protocols), func(example raftstudy.Protocol) bool {
+		return !strings.HasPrefix(example.Name, "multi-paxos") &&
+			slices.ContainsFunc(protocols, func(p Protocol) bool { return p.Name == example.Name })
+	})
 	for _, p := range protocols {
 		switch {
 		case !validName.MatchString(p.Name):
@@ -67,7 +76,7 @@ func withExamples(protocols []Protocol) ([]raftstudy.Protocol, error) {
 		case (p.Start == nil) == (p.WithTimeouts == nil):
 			return nil, fmt.Errorf("the protocol %q needs either Start or WithTimeouts", p.Name)
 		}
-		all = append(all, raftstudy.Protocol(p))
+		all = append(all, raftstudy.Protocol{Name: p.Name, Start: p.Start, WithTimeouts: p.WithTimeouts, Reads: p.Reads})
 	}
 	return all, nil
 }

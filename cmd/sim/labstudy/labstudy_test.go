@@ -24,3 +24,17 @@ func TestBadProtocolsAreRefused(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// A program that was written before an example existed may have given its own protocol that name.
+func TestOwnProtocolReplacesALaterExample(t *testing.T) {
+	t.Parallel()
+	all, err := withExamples([]Protocol{{Name: "chain", Start: multipaxos.Config{}.Start, Reads: "its own way"}})
+	require.NoError(t, err)
+	var reads []string
+	for _, p := range all {
+		if p.Name == "chain" {
+			reads = append(reads, p.Reads)
+		}
+	}
+	require.Equal(t, []string{"its own way"}, reads)
+}

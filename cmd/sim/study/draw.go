@@ -36,10 +36,13 @@ func (c *command) drawViolation(plan *study.Plan) int {
 	}
 	cell := plan.Cells[row-1]
 	setup, ok := cell.Setup.(study.Drawable)
+	if cell.InRealTime() {
+		return c.refuse(errors.New("no seed repeats a run on sockets: draw a row of the simulator, or use lab.Test"))
+	}
 	if !ok {
 		return c.refuse(fmt.Errorf("the subject %s has no violations to draw: leave out -draw", plan.Subject))
 	}
-	arguments.Ignore(c.flags, "with -draw", "seeds", "from", "parallel", "measure", "statistic", "plot", "log")
+	arguments.Ignore(c.flags, "with -draw", "seeds", "from", "parallel", "measure", "statistic", "plot", "log", "x")
 	noteCommit(plan)
 	result, err := cell.Run(seed)
 	if err == nil && result.Violation == nil {

@@ -19,6 +19,7 @@ const usage = `Usage: {program} study SUBJECT [options]
       $ go run ./cmd/{program} study raft -latency=five-regions.csv -vary election-timeout=150ms..2s -vary prevote=on,off
       $ go run ./cmd/{program} study fanout/gossip.study.yaml -out again
       $ go run ./cmd/{program} study raft -events='0s crash leader for 2s; 4s delay all 20ms' -duration=6s -seeds=5
+      $ go run ./cmd/{program} study raft -scenario=load -duration=1s -receive-cost=25us -vary clients=1..64 -seeds=3
 
   Exit codes: 0 done, even if unsafe, 1 a run failed, 2 bad usage, 130 interrupted. Finished runs are always kept.
 `

@@ -110,6 +110,7 @@ func write(dir string, files ...report.File) error {
 func watch(ctx context.Context, name string, plan *study.Plan, parallel int) error {
 	fmt.Fprintf(os.Stderr, "%s: %d x %d runs (combinations x seeds), %d at a time\n",
 		study.Printable(name), len(plan.Cells), plan.Seeds, plan.Workers(parallel))
+	announce(plan, parallel)
 	every, format := 5*time.Second, "%s\n"
 	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
 		every, format = time.Second, "\r%-70s\r"
@@ -122,7 +123,7 @@ func watch(ctx context.Context, name string, plan *study.Plan, parallel int) err
 		for tick := time.Tick(every); ; {
 			select {
 			case <-tick:
-				fmt.Fprintf(os.Stderr, format, progress(int(done.Load()), plan.Total(), time.Since(began)))
+				fmt.Fprintf(os.Stderr, format, progress(int(done.Load()), plan.Total(), plan.Done(), time.Since(began)))
 			case <-over:
 				return
 			}
@@ -133,10 +134,23 @@ func watch(ctx context.Context, name string, plan *study.Plan, parallel int) err
 	return plan.Run(ctx, parallel, func(n int) { done.Store(int64(n)) })
 }
 
-func progress(done, total int, took time.Duration) string {
+// announce gives the time of a study before its first run, if that may be long. For a simulated run, the subject knows only
+// a rough upper bound.
+func announce(plan *study.Plan, parallel int) {
+	const remedy = "Fewer seeds or a shorter duration take less, and Ctrl-C keeps the runs that have ended."
+	switch takes := plan.Estimate(parallel); {
+	case slices.ContainsFunc(plan.Cells, (*study.Cell).InRealTime):
+		fmt.Fprintf(os.Stderr, "Runs on sockets take real time: about %v in all. %s\n", takes.Round(time.Second), remedy)
+	case takes > time.Hour:
+		fmt.Fprintf(os.Stderr, "This study may take up to %v. %s\n", takes.Round(time.Minute), remedy)
+	}
+}
+
+// progress takes its estimate from the share of the work that is done, so that a study of a few long runs has one too.
+func progress(done, total int, share float64, took time.Duration) string {
 	text := fmt.Sprintf("%d of %d runs after %v", done, total, took.Round(time.Second))
-	if done > 0 {
-		text += fmt.Sprintf(", about %v left", (took / time.Duration(done) * time.Duration(total-done)).Round(time.Second))
+	if share > 1e-6 {
+		text += fmt.Sprintf(", about %v left", time.Duration(float64(took)*(1-share)/share).Round(time.Second))
 	}
 	return text
 }

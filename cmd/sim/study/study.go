@@ -18,6 +18,8 @@ import (
 	"concord/cmd/sim/arguments"
 	"concord/internal/setting"
 	"concord/sim/study"
+	"concord/sim/study/raftstudy"
+	"concord/sim/study/socketnode"
 )
 
 // sample stands in for a file named sampleName that does not exist.
@@ -29,6 +31,9 @@ const sampleName = "five-regions.csv"
 
 // Main runs the command and returns its exit code.
 func Main(args []string) int {
+	if socketnode.IsNode() {
+		return serveNode()
+	}
 	c := command{flags: arguments.NewFlags("study")}
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") {
 		if slices.ContainsFunc(args, isHelp) {
@@ -81,6 +86,18 @@ func Main(args []string) int {
 	return Run(c.name, plan, c.out, c.parallel)
 }
 
+// serveNode runs one node of a study on sockets.
+func serveNode() int {
+	subject, err := study.Find(raftstudy.Subject.Name, Subjects)
+	if err == nil {
+		err = raftstudy.ServeNode(subject)
+	}
+	if err != nil {
+		return complain(err, 1)
+	}
+	return 0
+}
+
 func isHelp(arg string) bool { return slices.Contains([]string{"-h", "--h", "-help", "--help"}, arg) }
 
 // command is a study, and what the command line changes in it.
@@ -97,6 +114,7 @@ type command struct {
 	from           uint64
 	parallel       int
 	quick, patient bool
+	sockets        bool
 	given          map[string]bool
 	twice          error
 }
@@ -139,9 +157,11 @@ func (c *command) define() {
 	f.IntVar(&c.parallel, "parallel", runtime.GOMAXPROCS(0), "number of runs at a time")
 	f.BoolVar(&c.quick, "quick", false, "apply the study file's section 'quick'")
 	f.BoolVar(&c.patient, "patient", false, "apply the study file's section 'patient'")
+	f.BoolVar(&c.sockets, "sockets", false, "raft: also run a protocol of the lab on real sockets, beside the simulator")
 	f.StringVar(&c.plot.Statistic, "statistic", "",
 		"mean, median, min, max, sum, share, or a percentile such as p99 (default mean, or median with censored runs)")
 	f.StringVar(&c.plot.Kind, "plot", "", "`kind` of the plots: lines, bars, cdf or series")
+	f.StringVar(&c.plot.X, "x", "", "the `measure` or varied setting on the horizontal axis, such as requests")
 	f.StringVar(&c.plot.Log, "log", "", "logarithmic `axes`: x, y or xy")
 	f.Func("measure", "show only these `measures`, with commas between them (default all)", func(list string) error {
 		c.measures = strings.Split(list, ",")
@@ -180,7 +200,7 @@ func (c *command) defineSettings(subject *study.Subject) {
 	}
 	c.given = map[string]bool{}
 	c.flags.VisitAll(func(f *flag.Flag) {
-		if f.Name != "vary" && f.Name != "set" && f.Name != "quick" && f.Name != "patient" {
+		if f.Name != "vary" && f.Name != "set" && f.Name != "quick" && f.Name != "patient" && f.Name != "sockets" {
 			f.Value = noted{f.Value, c, f.Name}
 		}
 	})
@@ -241,11 +261,16 @@ func (c *command) plan() (*study.Plan, error) {
 		c.changes.Seeds = 0
 	}
 	s = s.With(&c.changes)
-	s.From = c.from
+	if s.From = c.from; c.sockets {
+		if s.Subject != raftstudy.Subject.Name {
+			return nil, errors.New("only the subject raft runs on sockets: leave out -sockets")
+		}
+		s.Vary = s.Vary.With(study.Pair{Name: study.RunOn, Value: study.OnSimulator + "," + study.OnSockets})
+	}
 	if c.measures != nil {
 		s.Table, s.Plots = nil, nil
 	} else {
-		arguments.Ignore(c.flags, "without -measure, which says what it applies to", "statistic", "plot", "log")
+		arguments.Ignore(c.flags, "without -measure, which says what it applies to", "statistic", "plot", "log", "x")
 	}
 	for _, m := range c.measures {
 		c.plot.Measure = strings.TrimSpace(m)

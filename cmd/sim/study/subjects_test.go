@@ -13,7 +13,8 @@ import (
 func TestEverySettingChangesMultiPaxosOrIsRefused(t *testing.T) {
 	t.Parallel()
 	studytest.EverySetting(t, raftstudy.With(Protocols...),
-		"protocol=multi-paxos scenario=partition servers=3 warm-up=100ms duration=1500ms writes=20 reads=20")
+		"protocol=multi-paxos scenario=partition servers=3 warm-up=100ms duration=1500ms writes=20 reads=20",
+		"batches=off receive-cost=5ms")
 }
 
 // Both commit after one round trip and one sync, so any difference would come from the model.

@@ -19,16 +19,26 @@ type clients struct {
 	keys, routes, pauses *prng.Rand
 	awaiting             []*client
 
-	sent              uint64
-	measured, pending int // requests from time zero on, and those of them that have not ended
-	writes, reads     successes
-	metDeposed        bool
-	sparedDeposed     bool // a read went to the newest leader by rule, while another server took itself for the leader
+	sent               uint64
+	measured, pending  int // requests from time zero on, and those of them that have not ended
+	timeouts, refusals int // of the requests from time zero on
+	messages, bytes    int // of the requests and responses since time zero
+	stored             int // bytes of all writes at all nodes of the lab
+	backlog            backlog
+	writes, reads      successes
+	metDeposed         bool
+	sparedDeposed      bool // a read went to the newest leader by rule, while another server took itself for the leader
 }
 
 type successes struct {
 	at        []time.Duration
 	latencies []time.Duration // of the requests from time zero on
+}
+
+// since counts the successes from a time on.
+func (s *successes) since(t time.Duration) int {
+	first, _ := slices.BinarySearch(s.at, t)
+	return len(s.at) - first
 }
 
 // client awaits each response.
@@ -40,19 +50,40 @@ type request struct {
 	key  int
 	sent time.Duration
 
-	at              *host
-	epoch           int     // of that host
-	by              *client // nil: nobody waits for it
-	measured, ended bool
-	term, index     uint64 // of its entry in Raft's log; a read may have only an index
-	mustSee         uint64 // see register.known
+	at                  *host
+	epoch               int     // of that host
+	by                  *client // nil: nobody waits for it
+	measured, ended     bool
+	preloads            bool // it is in no measure
+	succeeded, timedOut bool
+	term, index         uint64 // of its entry in Raft's log; a read may have only an index
+	mustSee             uint64 // see register.known
 
 	call *protocol.Call // at a node of the lab
 }
 
+func newClients(c *cluster) *clients {
+	return &clients{c: c, keys: c.rng.Fork("keys"), routes: c.rng.Fork("routes"), pauses: c.rng.Fork("clients")}
+}
+
+// preload writes the one key of a protocol of the lab. Raft's servers have no state, so they need no such write.
+func (l *clients) preload() {
+	c := l.c
+	for giveUp := c.Now() + c.patience(); c.Load.Preload && c.program != nil && c.err == nil; c.run(maxBackoff) {
+		r := &request{preloads: true}
+		l.send(r)
+		if c.until(giveUp-c.Now(), func() bool { return r.ended }); r.succeeded {
+			c.commits = true
+			return
+		}
+		if c.Now() >= giveUp {
+			c.fail(errors.New("preload: no write succeeded: test the protocol with lab.Test, or raise duration"))
+		}
+	}
+}
+
 func (l *clients) start() {
 	c := l.c
-	l.keys, l.routes, l.pauses = c.rng.Fork("keys"), c.rng.Fork("routes"), c.rng.Fork("clients")
 	if c.Load.Clients == 0 || !c.hasLoad() {
 		l.repeat("write", c.Load.Writes)
 		l.repeat("read", c.Load.Reads)
@@ -71,7 +102,7 @@ func (l *clients) repeat(kind string, rate float64) {
 	c, rng := l.c, l.c.rng.Fork(kind)
 	var plan func()
 	plan = func() {
-		pause := rng.Duration(0, 2*time.Second).Seconds() / rate
+		pause := c.Load.pause(rng, time.Second, 0).Seconds() / rate
 		if rate == 0 || pause >= (c.ends-c.Now()).Seconds() {
 			return
 		}
@@ -87,7 +118,7 @@ func (l *clients) repeat(kind string, rate float64) {
 func (l *clients) think(one *client, backoff time.Duration) {
 	const parts = 1 << 30
 	load := &l.c.Load
-	l.c.After(l.pauses.Duration(0, 2*load.ThinkTime+backoff), "request", virtual.NoHost, func() {
+	l.c.After(load.pause(l.pauses, load.ThinkTime, backoff), "request", virtual.NoHost, func() {
 		l.send(&request{by: one, read: l.pauses.Chance(uint64(load.Reads/(load.Reads+load.Writes)*parts), parts)})
 	})
 }
@@ -96,21 +127,12 @@ func (l *clients) think(one *client, backoff time.Duration) {
 func (l *clients) watchTimeout(one *client) {
 	c, since := l.c, l.c.Now()
 	if r := one.open; r != nil && r.sent+c.Load.ClientTimeout <= c.Now() {
+		r.timedOut = true
 		c.respond(r, false)
 	} else if r != nil {
 		since = r.sent
 	}
 	c.At(since+c.Load.ClientTimeout, "timeout", virtual.NoHost, func() { l.watchTimeout(one) })
-}
-
-// redirect makes the clients that wait at another server turn to a new leader.
-func (l *clients) redirect() {
-	leader := l.c.leader()
-	for _, one := range l.awaiting {
-		if r := one.open; r != nil && (r.at != leader || r.epoch != leader.epoch) && l.c.Load.Route == toNewest {
-			l.c.respond(r, false)
-		}
-	}
 }
 
 func (l *clients) send(r *request) {
@@ -121,9 +143,17 @@ func (l *clients) send(r *request) {
 	if l.sent++; l.sent*uint64(c.Servers) > maxMessages {
 		c.fail(errors.New("the clients have sent too many requests: lower duration, writes, reads or clients"))
 	}
+	if !r.read && c.program != nil && c.sizeIsOpen() {
+		if l.stored += c.Servers * c.Load.WriteBytes; l.stored > maxOwnBytes {
+			c.fail(errStoresTooMuch)
+		}
+	}
 	r.id, r.sent, r.measured = l.sent, c.Now(), c.began != forever
 	if r.measured {
 		l.measured, l.pending = l.measured+1, l.pending+1
+		if r.by == nil {
+			l.backlog.sample(c.Now(), l.open())
+		}
 	}
 	if r.by != nil {
 		r.by.open = r
@@ -137,31 +167,17 @@ func (l *clients) send(r *request) {
 		return
 	}
 	r.epoch = r.at.epoch
+	r.at.open++
 	c.drawing.request(r, "begins")
-	r.at.request(r)
-	r.at.finishInput()
+	l.carry(r, r.at.request(r))
 }
 
-// route returns the server for a request, or nil.
-func (l *clients) route(r *request) *host {
-	c, to := l.c, l.c.leader()
-	if c.leaderless || c.Load.Route != toNewest {
-		able := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h.down || !c.leaderless && !h.role().leads })
-		if len(able) > 0 {
-			to = able[l.routes.IntN(len(able))]
-			l.metDeposed = l.metDeposed || len(able) > 1
-		}
-	} else if r.read && c.Load.ReadAt != "follower" && !l.sparedDeposed {
-		l.sparedDeposed = slices.ContainsFunc(c.hosts, func(h *host) bool { return h != to && !h.down && h.role().leads })
+// open counts the requests that wait at running servers.
+func (l *clients) open() (requests int) {
+	for _, h := range l.c.hosts {
+		requests += h.open
 	}
-	if to == nil || !r.read || c.Load.ReadAt != "follower" {
-		return to
-	}
-	followers := slices.DeleteFunc(c.others(to), func(h *host) bool { return h.down })
-	if len(followers) == 0 {
-		return nil
-	}
-	return followers[r.id%uint64(len(followers))]
+	return requests
 }
 
 // respond ends a request, unless its client has given up.
@@ -173,12 +189,11 @@ func (c *cluster) respond(r *request, ok bool) {
 		r.call.Abandon()
 	}
 	l, backoff := c.clients, maxBackoff
-	if r.ended = true; r.measured {
-		l.pending--
+	if r.ended, r.succeeded = true, ok; r.at != nil && r.at.epoch == r.epoch {
+		r.at.open--
 	}
-	if ok {
+	if l.count(r); ok {
 		backoff = 0
-		l.count(r)
 		c.drawing.request(r, "succeeds")
 	}
 	if r.by != nil {
@@ -188,6 +203,17 @@ func (c *cluster) respond(r *request, ok bool) {
 }
 
 func (l *clients) count(r *request) {
+	if r.measured {
+		l.pending--
+	}
+	if r.measured && r.timedOut {
+		l.timeouts++
+	} else if r.measured && !r.succeeded {
+		l.refusals++
+	}
+	if !r.succeeded || r.preloads {
+		return
+	}
 	kind := &l.writes
 	if r.read {
 		kind = &l.reads

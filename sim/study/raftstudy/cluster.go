@@ -39,12 +39,15 @@ type cluster struct {
 	verdict    verdict
 	history    *history // of a protocol of the lab
 	drawing    *drawing // nil: the run is not drawn
+	sockets    *sockets // nil: the hosts are simulated
+	progress   func(share float64)
 
 	commits                bool          // something has been committed
 	began, ends            time.Duration // of the measurement; forever until it begins
 	term                   uint64        // the highest when it began
 	messages, bytes, syncs int
 	dropped                int
+	longestTurn            time.Duration // of a host with costs
 	result                 study.Result
 	err                    error
 }
@@ -68,9 +71,9 @@ func members(count int) (c raft.Configuration) {
 
 func newCluster(s *setup, seed uint64) *cluster {
 	c := &cluster{Timeline: virtual.NewTimeline(), setup: s, rng: prng.New(seed), ideal: true, began: forever,
-		ends: forever, lanes: map[lane]*connection{}, result: study.Result{Values: map[string]float64{}}}
+		ends: forever, progress: func(float64) {}, lanes: map[lane]*connection{}, result: study.Result{Values: map[string]float64{}}}
 	c.net = virtual.NewNetwork(c.Timeline, c.rng.Fork("network"))
-	c.net.Matrix, c.clients = s.Latency.Matrix, &clients{c: c}
+	c.net.Matrix, c.clients = s.Latency.Matrix, newClients(c)
 	if s.program == nil {
 		c.startChecks()
 	}
@@ -88,6 +91,12 @@ func (c *cluster) fail(err error) {
 
 // found starts the servers, and waits until a leader has brought all followers up to date.
 func (c *cluster) found() {
+	if c.InRealTime() {
+		if err := c.launch(); err != nil {
+			c.fail(err)
+			return
+		}
+	}
 	for _, h := range c.hosts {
 		if err := h.start(); err != nil {
 			c.fail(err)
@@ -149,11 +158,30 @@ func (c *cluster) others(one *host) []*host {
 // until lets time pass until ok holds, and tells whether that was within d.
 func (c *cluster) until(d time.Duration, ok func() bool) bool {
 	for end := c.Now() + d; !ok(); {
-		if !c.Step(end) {
+		if !c.step(end) {
 			return false
 		}
 	}
 	return true
 }
 
-func (c *cluster) run(d time.Duration) { c.RunUntil(c.Now() + d) }
+func (c *cluster) run(d time.Duration) { c.until(d, func() bool { return false }) }
+
+// runWatched is run, for the warm-up or the duration. The time of the run that has passed before is done.
+func (c *cluster) runWatched(d, done time.Duration) {
+	const every = 64 // events
+	from := c.Now()
+	c.until(d, func() bool {
+		if c.Timeline.Events()%every == 0 {
+			c.progress((done + c.Now() - from).Seconds() / (c.WarmUp + c.Duration).Seconds())
+		}
+		return false
+	})
+}
+
+func (c *cluster) step(end time.Duration) bool {
+	if c.sockets != nil {
+		return c.sockets.step(end)
+	}
+	return c.Step(end)
+}

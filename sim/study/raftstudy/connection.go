@@ -40,19 +40,33 @@ type frame struct {
 	message any
 	size    int
 	drawn   uint64 // its ID in a drawing
+	passed  func() // of a request or a response: it follows the link
 }
 
-func (h *host) send(to int, message any, size int, urgent bool) {
-	c, l := h.c, lane{virtual.Link{From: h.index, To: to}, urgent}
+// send pays for a message, which then leaves after a further delay.
+func (h *host) send(delay time.Duration, to int, message any, size int, urgent bool) {
+	c := h.c
+	if size += c.Load.HeaderBytes; c.Load.HeaderBytes > 0 {
+		c.Note("size", uint64(size))
+	}
+	h.Charge(c.SendCost + c.OfBytes(size))
+	h.effect(delay, func() {
+		conn := c.connection(lane{virtual.Link{From: h.index, To: to}, urgent})
+		f := frame{message: message, size: size, drawn: c.drawing.send(h, to, message)}
+		// TCP sends next to nothing to a peer that does not acknowledge, so such messages take no bandwidth.
+		if c.links == nil || c.net.IsCut(conn.Link) || c.hosts[to].down {
+			c.travel(conn, f)
+		} else {
+			c.enqueue(conn, f)
+		}
+	})
+}
+
+func (c *cluster) connection(l lane) *connection {
 	if c.lanes[l] == nil {
 		c.lanes[l] = &connection{lane: l}
 	}
-	// TCP sends next to nothing to a peer that does not acknowledge, so such messages take no bandwidth.
-	if f := (frame{message, size, c.drawing.send(h, to, message)}); c.links == nil || c.net.IsCut(l.Link) || c.hosts[to].down {
-		c.travel(c.lanes[l], f)
-	} else {
-		c.enqueue(c.lanes[l], f)
-	}
+	return c.lanes[l]
 }
 
 // closeConnections loses the messages that still wait at a host.
@@ -77,6 +91,10 @@ func (c *cluster) enqueue(conn *connection, f frame) {
 		}
 		return
 	}
+	c.push(conn, f)
+}
+
+func (c *cluster) push(conn *connection, f frame) {
 	conn.queue, conn.waiting = append(conn.queue, f), conn.waiting+f.size
 	if len(conn.queue) == 1 {
 		c.takeTurn(conn)
@@ -89,8 +107,11 @@ func (c *cluster) takeTurn(conn *connection) {
 	c.At(c.links.Enqueue(conn.Link, size), "turn", conn.From, func() {
 		for conn.passed += size; len(conn.queue) > 0 && conn.queue[0].size <= conn.passed; conn.queue = conn.queue[1:] {
 			f := conn.queue[0]
-			conn.passed, conn.waiting = conn.passed-f.size, conn.waiting-f.size
-			c.travel(conn, f)
+			if conn.passed, conn.waiting = conn.passed-f.size, conn.waiting-f.size; f.passed != nil {
+				f.passed()
+			} else {
+				c.travel(conn, f)
+			}
 		}
 		if len(conn.queue) > 0 {
 			c.takeTurn(conn)
@@ -147,7 +168,10 @@ func (c *cluster) deliver(conn *connection, f frame, delay time.Duration) {
 	conn.arrives = max(conn.arrives, c.Now()+delay)
 	to.after(conn.arrives-c.Now(), "message", func() {
 		c.drawing.deliver(f)
-		to.receive(conn.From, f.message)
+		to.input(func() {
+			to.Charge(c.ReceiveCost + c.OfBytes(f.size))
+			to.receive(conn.From, f.message)
+		})
 	})
 	if to.down && to.killed {
 		from.after(c.net.RoundTrip(conn.Link), "refused", func() { from.refused(conn.To) })

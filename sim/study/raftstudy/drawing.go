@@ -2,6 +2,7 @@ package raftstudy
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -27,6 +28,9 @@ type drawing struct {
 
 // Trace is that of study.Drawable. A first run finds the violation, and a second one records what leads to it.
 func (s *setup) Trace(seed uint64) ([]trace.Event, error) {
+	if s.InRealTime() {
+		return nil, errors.New("a run on sockets cannot be repeated: look for the violation with lab.Test")
+	}
 	first, c := newCluster(s, seed), newCluster(s, seed)
 	if first.simulate(); first.result.Violation == nil {
 		return nil, cmp.Or(first.err, fmt.Errorf("the run of seed %d has no violation to draw", seed))

@@ -30,16 +30,17 @@ func (s *setup) refuseIneffective(given func(string) bool) error {
 
 func (s *setup) conditions() []condition {
 	var (
-		is, joins = s.is, s.joiners() > 0
-		elections = s.mayElect()
-		reads     = s.Load.Reads > 0
-		entries   = s.Load.Writes > 0 || reads && s.Load.ReadMode == byLog
-		leased    = reads && s.Load.ReadMode == byLease
-		killed    = is(failover) && s.Failover.Crash == "process" || s.Events.Has(study.Kill)
-		differ    = is(failover) && s.Failover.Logs == "different"
-		catchUp   = entries || differ || joins
-		deposes   = is(partition) || s.unreliable()
-		leases    = s.has(raft.Leases)
+		is, joins      = s.is, s.joiners() > 0
+		elections      = s.mayElect()
+		reads          = s.Load.Reads > 0
+		entries        = s.Load.Writes > 0 || reads && s.Load.ReadMode == byLog
+		leased         = reads && s.Load.ReadMode == byLease
+		killed         = is(failover) && s.Failover.Crash == "process" || s.Events.Has(study.Kill)
+		differ         = is(failover) && s.Failover.Logs == "different"
+		catchUp        = entries || differ || joins
+		deposes        = is(partition) || s.unreliable()
+		leases         = s.has(raft.Leases)
+		sizedResponses = s.KibCost > 0 || s.Bandwidth > 0 && s.remoteClients()
 		// All followers lose their leader together, so none that hears it is asked for its vote after a pre-vote.
 		calmCrash = is(failover) && !killed && !s.unreliable() && !s.hasLoad() && len(s.Latency.Matrix) == 1
 		// A promise ends before the election timeout, for which stickiness already keeps a follower from voting.
@@ -53,11 +54,22 @@ func (s *setup) conditions() []condition {
 		{"failures", is(failover) || is(join), "scenario=failover or join"},
 		{"scenario", s.Events == nil, "a run without events"},
 		{"writes reads", !is(failover) || s.WarmUp > 0, "scenario=load, join or partition, events, or warm-up=1s"},
-		{"clients", s.hasLoad(), "writes or reads" + underLoad},
+		{"writes reads", !s.Load.byShare, "a run without rate and write-share"},
+		{"rate write-share", s.Load.byShare && (!is(failover) || s.WarmUp > 0), "requests" + underLoad},
+		{"rate", s.Load.Clients == 0 || !s.hasLoad(), "an open loop, that is, no clients"},
+		{"clients client-round-trip request-cost", s.hasLoad(), "writes or reads" + underLoad},
+		{"arrivals", s.hasLoad() && (s.Load.Clients == 0 || s.Load.ThinkTime > 0), "an open loop, or clients with a think-time"},
+		{"preload", reads && (s.program != nil || sizedResponses), "reads, and for Raft a kib-cost, or a bandwidth with a " +
+			"client-round-trip"},
+		{"send-cost receive-cost", s.Servers > 1 || joins, "more than one server"},
+		{"batches", s.Costs.Any() || s.program != nil, "a cost, such as receive-cost"},
+		{"groups", s.own.WithGroups != nil, "protocol=pigpaxos or pigpaxos-fixed"},
+		{"time-scale", s.InRealTime(), "-sockets"},
 		{"think-time client-timeout", s.hasLoad() && s.Load.Clients > 0, "clients"},
 		{"keys", s.Load.Writes > 0 && reads, "writes and reads" + underLoad},
 		{"route", s.hasLoad() && !s.leaderless && deposes, "requests, and a leader that may be deposed, as by a cut"},
-		{"write-bytes", s.Load.Writes > 0 || s.Join.LogEntries > 0 && s.Join.SnapshotBytes == 0, "writes" + underLoad},
+		{"write-bytes", s.Load.Writes > 0 || reads && s.Load.Preload || s.Join.LogEntries > 0 && s.Join.SnapshotBytes == 0,
+			"writes" + underLoad + ", or reads with preload=on"},
 		{"read-mode read-at", reads, "reads" + underLoad},
 		{"leader-region", s.RegionOf(0) != "", "a CSV file as latency"},
 		{"retransmit", s.loses(), "loss, as a setting or an event"},
@@ -90,13 +102,17 @@ func (s *setup) conditions() []condition {
 // unreliable tells whether messages may be lost, or late enough for a timeout.
 func (s *setup) unreliable() bool {
 	late := s.Raft.HeartbeatInterval + 2*s.Latency.Longest() + s.Disk.Max
-	return s.Loss > 0 || s.Bandwidth > 0 || late >= s.Raft.ElectionTimeout ||
+	return s.Loss > 0 || s.Bandwidth > 0 || s.Costs.Any() || late >= s.Raft.ElectionTimeout ||
 		s.Events.Has(study.Cut, study.Delay, study.Loss, study.Disk)
 }
 
 // mayElect tells whether the first leader may be challenged.
 func (s *setup) mayElect() bool {
 	return s.is(failover) || s.is(partition) || s.crashes() || s.unreliable()
+}
+
+func (s *setup) hasFaults() bool {
+	return s.is(partition) || s.crashes() || s.loses() || s.Events.Has(study.Cut, study.Delay, study.Disk)
 }
 
 func (s *setup) loses() bool { return s.Loss > 0 || s.Events.Has(study.Loss) }

@@ -5,6 +5,7 @@ import (
 
 	"concord/internal/setting"
 	"concord/prng"
+	"concord/protocol"
 	"concord/sim/trace"
 	"concord/sim/virtual"
 )
@@ -15,13 +16,17 @@ type program interface {
 	start() error
 	role() role
 	receive(from int, message any)
-	// refused tells that a message did not reach a peer, and closed that the peer's process has ended.
+	// wake passes the timer, if its time has come.
+	wake()
+	// refused tells that a message did not reach a peer, and closed that the peer's process has ended. These two are
+	// events, which the program may add to its inputs.
 	refused(peer int)
 	closed(peer int)
-	// request ends in a call of cluster.respond: now, later or never.
-	request(*request)
-	// flush follows the start and each input.
-	flush()
+	// request is called when a client sends a request, and returns the input for its arrival. That input ends in a call
+	// of host.reply: now, later or never.
+	request(*request) (serve func())
+	// flush ends each turn. fed tells whether the turn had an input.
+	flush(fed bool)
 	// describe and status are for a drawing.
 	describe(message any) trace.Detail
 	status() trace.Status
@@ -31,11 +36,13 @@ type program interface {
 type role struct {
 	term  uint64
 	leads bool
+	protocol.Role
 }
 
-// host is a machine with a disk and a link.
+// host is a machine with a processor, a disk and a link.
 type host struct {
 	program
+	processor
 	c         *cluster
 	index     int
 	name      string
@@ -46,6 +53,9 @@ type host struct {
 	killed  bool          // only its process ended last, so it refuses connections while it is down
 	epoch   int           // rises when it stops or starts
 	was     role          // after its last input
+	open    int           // requests of this life that have not ended
+
+	processorUse, diskUse meter
 }
 
 func (c *cluster) addHost() {
@@ -66,24 +76,24 @@ func nameOf(index int) string {
 	return setting.Numbered(index)
 }
 
-// after gives the program an input later, if it runs until then.
-func (h *host) after(d time.Duration, kind string, input func()) {
+// after plans an event of the host, which happens if the host runs until then.
+func (h *host) after(d time.Duration, kind string, event func()) {
 	epoch := h.epoch
 	h.c.After(d, kind, h.index, func() {
 		if !h.down && h.epoch == epoch {
 			h.c.drawing.input(h, kind)
-			input()
+			event()
 			h.finishInput()
 		}
 	})
 }
 
 func (h *host) finishInput() {
-	h.flush()
+	h.takeTurn()
 	was := h.was
 	h.was = h.role()
 	h.c.drawing.state(h, h.was != was)
-	if h.was != was && h == h.c.leader() {
+	if h.was != was && (h.c.specialists || h == h.c.leader()) {
 		h.c.clients.redirect()
 	}
 }
@@ -96,15 +106,21 @@ func (h *host) diskTime() time.Duration {
 	return h.c.player.Disk(h.index, h.c.Disk).Draw(h.disk)
 }
 
-func (h *host) syncTime() time.Duration {
+// syncTime draws the time of a sync that begins at a time.
+func (h *host) syncTime(from time.Duration) time.Duration {
 	h.c.syncs++
-	return h.diskTime()
+	takes := h.diskTime()
+	h.diskUse.add(h.c.Now(), from, takes)
+	return takes
 }
 
 func (h *host) stop(killed bool) {
 	c := h.c
 	h.down, h.killed, h.stopped = true, killed, c.Now()
 	h.epoch++
+	h.processor, h.open = processor{}, 0
+	h.processorUse.cancel(c.Now())
+	h.diskUse.cancel(c.Now())
 	c.closeConnections(h)
 	c.drawing.add(trace.Crash, h)
 	if !killed || c.is(failover) && h.index != c.roles.Leader { // in that scenario only the leader is missed

@@ -89,7 +89,7 @@ func (c *cluster) pilot(pilots map[uint64]*autopilot.Autopilot) {
 		}
 	}
 	if decided {
-		_, _, _ = leader.ProposeChange(c.Now(), decision.Change) // a refused change is decided again
+		_, _, _ = leader.ProposeChange(leader.Now(), decision.Change) // a refused change is decided again
 		leader.finishInput()
 	}
 }

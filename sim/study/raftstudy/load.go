@@ -4,6 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"concord/internal/portable"
+	"concord/prng"
+	"concord/sim/study"
 )
 
 // The ways to read (thesis section 6.4).
@@ -12,7 +16,7 @@ const (
 	byLease = "lease"
 )
 
-const toNewest = "newest-leader"
+const toNewest, poisson = "newest-leader", "poisson"
 
 type loadSettings struct {
 	Writes     float64 `about:"writes a second; with clients, their share of the requests"`
@@ -21,14 +25,44 @@ type loadSettings struct {
 	ReadMode   string  `options:"lease,read-index,log" about:"how to read; without a lease, lease is read-index"`
 	ReadAt     string  `options:"leader,follower" about:"which server gets the reads"`
 	Keys       int     `about:"each request draws one of so many keys; a read is stale if it misses a write of its key"`
+	Preload    bool    `about:"each key has a value of write-bytes before the load starts, which reads return"`
 	Route      string  `options:"newest-leader,any-leader" about:"any-leader: requests also go to a deposed leader"`
+
+	Rate       float64       `about:"requests a second; it and write-share replace writes and reads"`
+	WriteShare study.Percent `about:"percentage of the requests that are writes"`
+	Arrivals   string        `options:"uniform,poisson" about:"distribution of the pauses between requests, and of think-time"`
+
+	ClientRoundTrip time.Duration `about:"between a client and its server; none: clients are at it, and take no bandwidth"`
+	HeaderBytes     int           `about:"added to the size of each message, request and response"`
 
 	Clients       int           `about:"clients that await each response; none: requests come at their rates"`
 	ThinkTime     time.Duration `about:"mean time from a response until the server has that client's next request"`
 	ClientTimeout time.Duration `about:"how long a client awaits a response"`
+
+	derived, byShare bool // byShare: rate or write-share is given
 }
 
-func (l *loadSettings) validate() error {
+// deriveRates makes writes and reads follow from rate and write-share, if either is given.
+func (l *loadSettings) deriveRates(given func(string) bool) {
+	if !l.derived { // the engine resolves a copy again, as if all settings were given
+		l.derived, l.byShare = true, given("rate") || given("write-share")
+	}
+	if l.byShare {
+		l.Writes, l.Reads = l.Rate*float64(l.WriteShare)/100, l.Rate*(100-float64(l.WriteShare))/100
+	}
+}
+
+// pause draws a time with a mean, and adds up to backoff.
+func (l *loadSettings) pause(rng *prng.Rand, mean, backoff time.Duration) time.Duration {
+	if l.Arrivals != poisson {
+		return rng.Duration(0, 2*mean+backoff)
+	}
+	const steps = 1 << 53
+	uniform := float64(rng.Uint64N(steps)+1) / steps
+	return time.Duration(-portable.Log(uniform)*float64(mean)) + rng.Duration(0, backoff)
+}
+
+func (l *loadSettings) validate(requestCost time.Duration) error {
 	switch {
 	case l.ReadMode == byLog && l.ReadAt == "follower":
 		return errors.New("only the leader appends to the log: use read-at=leader, or another read-mode")
@@ -36,24 +70,35 @@ func (l *loadSettings) validate() error {
 		return fmt.Errorf("keys must be 1 to %d", maxKeys)
 	case l.Clients > maxClients:
 		return fmt.Errorf("clients must be at most %d", maxClients)
-	case l.ThinkTime < time.Microsecond || l.ClientTimeout < l.ThinkTime:
-		return errors.New("think-time must be at least 1us, because servers take no time to compute, and at most client-timeout")
+	case l.ThinkTime+l.ClientRoundTrip+requestCost < time.Microsecond || l.ClientTimeout < max(l.ThinkTime, time.Microsecond):
+		return errors.New("think-time must be at least 1us unless there is a client-round-trip or a request-cost, and at most " +
+			"client-timeout")
+	case l.HeaderBytes > maxWriteBytes:
+		return fmt.Errorf("header-bytes must be at most %d", maxWriteBytes)
+	case l.ClientRoundTrip > study.MaxDuration:
+		return fmt.Errorf("client-round-trip must be at most %v", study.MaxDuration)
 	}
 	return nil
 }
 
 func (s *setup) hasLoad() bool { return s.Load.Writes+s.Load.Reads > 0 }
 
-// rates returns the requests a second. For clients that await responses it is an estimate, from the time of a write.
+// rates returns the requests a second. For clients that await responses it is an estimate, from the time of a write
+// and from the cost of a request.
 func (s *setup) rates() (writes, reads float64) {
 	l := &s.Load
 	if l.Clients == 0 || !s.hasLoad() {
 		return l.Writes, l.Reads
 	}
 	share, write := l.Writes/(l.Writes+l.Reads), s.Disk.Max+2*s.Latency.Longest()
-	all := float64(l.Clients) / (l.ThinkTime.Seconds() + float64(share*write.Seconds()))
+	all := float64(l.Clients) / ((l.ThinkTime + l.ClientRoundTrip).Seconds() + float64(share*write.Seconds()))
+	all = min(all, float64(s.Servers)/s.RequestCost.Seconds())
 	return all * share, all * (1 - share)
 }
+
+// sizeIsOpen tells whether only the run can show how many requests a closed loop sends. Its hosts then set the pace, by
+// their batches and their own charges too. So the run itself stops at the bounds.
+func (s *setup) sizeIsOpen() bool { return s.Load.Clients > 0 && (s.Costs.Any() || s.remoteClients()) }
 
 // zeros is the data of all writes.
 var zeros [maxWriteBytes]byte

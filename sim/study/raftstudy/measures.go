@@ -87,6 +87,7 @@ func (c *cluster) reportLatencies() {
 	l := c.clients
 	c.reportLatency("commit", c.Load.Writes, l.writes.latencies)
 	c.reportLatency("read", c.Load.Reads, l.reads.latencies)
+	c.reportLatency(study.RequestLatency, c.Load.Writes+c.Load.Reads, slices.Concat(l.writes.latencies, l.reads.latencies))
 	if l.measured > 0 {
 		c.result.Values["failed"] = 100 - 100*float64(len(l.writes.latencies)+len(l.reads.latencies))/float64(l.measured)
 	}

@@ -24,8 +24,7 @@ const idealDelay = 100 * time.Microsecond
 
 // ownNode runs a protocol of the lab on a host. It is the program of that host, and the protocol.Host of the node.
 //
-// A sync returns at once, and moves the node's clock ahead to its end. Later effects and inputs wait until then, and
-// a crash before then undoes it.
+// A sync returns at once, and moves the host's clock ahead to its end, as a cost does. A crash before then undoes it.
 type ownNode struct {
 	h     *host
 	files *memdisk.Disk
@@ -35,9 +34,8 @@ type ownNode struct {
 // life is what a crash loses.
 type life struct {
 	node               protocol.Node
-	inputs             []func()
-	busy, diskBusy     time.Duration // until when
-	blocked            bool          // an event at the end of busy will take the inputs
+	diskBusy           time.Duration // until when
+	inBackground       bool
 	timer, nextWake    time.Duration
 	lastInput          time.Duration
 	inputsAtThatMoment int
@@ -61,9 +59,9 @@ func newOwnNode(h *host) program {
 func (o *ownNode) beginSync(dir bool, finish func()) {
 	o.finishSyncs(o.h.c.Now())
 	if o.diskBusy = max(o.diskBusy, o.Now()); !dir { // so Env.Save costs what a write to Raft's log does
-		o.diskBusy += o.h.syncTime()
+		o.diskBusy += o.h.syncTime(o.diskBusy)
 	}
-	o.busy, o.syncs = o.diskBusy, append(o.syncs, pendingSync{o.diskBusy, finish})
+	o.h.busy, o.syncs = o.diskBusy, append(o.syncs, pendingSync{o.diskBusy, finish})
 }
 
 func (o *ownNode) finishSyncs(until time.Duration) {
@@ -81,7 +79,8 @@ func (o *ownNode) start() error {
 		o.files.LoseNames(nil)
 		o.files.LoseWrites(nil)
 	}
-	o.life = life{timer: forever, nextWake: forever, inputs: []func(){func() {}}} // Flush follows the start
+	o.life = life{timer: forever, nextWake: forever}
+	h.input(func() {}) // Flush follows the start
 	env := &protocol.Env{Host: o, Self: protocol.Addr(h.name), Rand: h.rng.Fork(fmt.Sprint("life ", h.epoch)),
 		Log: slog.New(slog.DiscardHandler), Files: o.files, Dir: memdisk.Dir}
 	for _, peer := range h.c.hosts {
@@ -96,50 +95,25 @@ func (o *ownNode) start() error {
 	return nil
 }
 
-func (o *ownNode) role() (r role) {
-	if leader, ok := o.node.(protocol.Leader); ok {
-		r.term, r.leads = leader.Leads()
-	}
-	return r
-}
+func (o *ownNode) role() role { return roleOf(o.node) }
 
-func (o *ownNode) input(f func()) { o.inputs = append(o.inputs, f) }
-
-// flush passes the node all inputs that wait, unless it is blocked in a sync.
-func (o *ownNode) flush() {
-	now := o.h.c.Now()
-	if o.blocked || len(o.inputs) == 0 {
+func (o *ownNode) flush(fed bool) {
+	if !fed {
 		return
 	}
-	if o.inputsAtThatMoment++; o.lastInput != now {
-		o.lastInput, o.inputsAtThatMoment = now, 0
+	if o.inputsAtThatMoment++; o.lastInput != o.Now() {
+		o.lastInput, o.inputsAtThatMoment = o.Now(), 0
 	}
 	if o.inputsAtThatMoment > maxInputsAtOnce || o.h.c.Timeline.Events() > 3*maxMessages {
 		o.Stop(errors.New("it takes too many steps: look for a timer of 0, or for messages that cause each other"))
 	}
-	for _, input := range o.inputs {
-		input()
-	}
-	o.inputs = o.inputs[:0]
 	if f, ok := o.node.(protocol.Flusher); ok {
 		f.Flush()
-	}
-	if o.blocked = o.busy > now; o.blocked {
-		o.h.after(o.busy-now, "sync", func() { o.blocked = false })
-	}
-}
-
-// effect carries something out after the syncs before it, and a further delay.
-func (o *ownNode) effect(delay time.Duration, f func()) {
-	if wait := o.Now() + delay - o.h.c.Now(); wait > 0 {
-		o.h.after(wait, "effect", f)
-	} else {
-		f()
 	}
 }
 
 func (o *ownNode) receive(from int, message any) {
-	o.input(func() { o.node.OnMessage(protocol.Addr(o.h.c.hosts[from].name), slices.Clone(message.([]byte))) })
+	o.node.OnMessage(protocol.Addr(o.h.c.hosts[from].name), slices.Clone(message.([]byte)))
 }
 
 func (o *ownNode) refused(peer int) { o.peerEvent(transport.Unreachable, peer) }
@@ -147,13 +121,22 @@ func (o *ownNode) closed(peer int)  { o.peerEvent(transport.Refused, peer) }
 
 func (o *ownNode) peerEvent(kind transport.EventType, peer int) {
 	if w, ok := o.node.(protocol.PeerWatcher); ok {
-		o.input(func() {
+		o.h.input(func() {
 			w.OnPeerEvent(transport.Event{Type: kind, Class: transport.Raft, Peer: protocol.Addr(nameOf(peer))})
 		})
 	}
 }
 
-func (o *ownNode) Now() time.Duration { return max(o.h.c.Now(), o.busy) }
+func (o *ownNode) Now() time.Duration { return o.h.Now() }
+
+// Charge lets background work take its time beside the processor, as if on another core.
+func (o *ownNode) Charge(work time.Duration) {
+	if !o.inBackground {
+		o.h.Charge(work)
+	} else if !o.h.c.ideal {
+		o.h.busy += min(max(work, 0), maxCharge)
+	}
+}
 
 func (o *ownNode) SetTimer(after time.Duration) {
 	o.timer = o.Now() + min(max(0, after), forever-o.Now())
@@ -170,7 +153,7 @@ func (o *ownNode) planWake() {
 	o.h.after(at-c.Now(), "timer", func() {
 		if o.nextWake == at {
 			o.nextWake = forever
-			o.input(o.wake)
+			o.h.ring()
 		}
 	})
 }
@@ -198,20 +181,20 @@ func (o *ownNode) SendOn(lane transport.Lane, addr protocol.Addr, message []byte
 	case len(message) > transport.MaxStream:
 		o.Stop(fmt.Errorf("it sent %d bytes, and a transport carries at most %d", len(message), transport.MaxStream))
 	case to == h.index:
-		o.effect(time.Microsecond, func() { o.receive(to, message) })
+		h.effect(time.Microsecond, func() { h.input(func() { o.receive(to, message) }) })
 	case to >= 0: // a message to an unknown address is lost
-		o.effect(delay, func() { h.send(to, message, len(message), lane == transport.Urgent) })
+		h.send(delay, to, message, len(message), lane == transport.Urgent)
 	}
 }
 
 func (o *ownNode) Background(work, done func()) {
-	c := o.h.c
-	o.h.after(o.Now()-c.Now(), "work", func() {
-		foreground := o.busy
-		o.busy = c.Now()
+	h := o.h
+	h.after(h.Now()-h.c.Now(), "work", func() {
+		foreground := h.busy
+		h.busy, o.inBackground = h.c.Now(), true
 		work()
-		o.h.after(o.busy-c.Now(), "sync", func() { o.input(done) })
-		o.busy = foreground
+		h.inputAfter(0, "sync", done)
+		h.busy, o.inBackground = foreground, false
 	})
 }
 

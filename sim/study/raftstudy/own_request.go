@@ -19,21 +19,24 @@ func (c *cluster) checkResponses() {
 // ownRequest is a request of lab.Register at a node.
 type ownRequest struct {
 	*request
-	o     *ownNode
 	start int    // in the history
 	value string // of a write
 }
 
-func (o *ownNode) request(r *request) {
-	c := o.h.c
-	q := &ownRequest{request: r, o: o, start: c.history.tick()}
+func (o *ownNode) request(r *request) (serve func()) {
+	o.h.c.beginCall(r)
+	return func() { o.node.OnRequest(r.call) }
+}
+
+// beginCall gives a request its call, and adds it to the history.
+func (c *cluster) beginCall(r *request) {
+	q := &ownRequest{request: r, start: c.history.tick()}
 	r.call = &protocol.Call{Request: "read", Responder: q}
 	if !r.read {
 		q.value = strconv.FormatUint(r.id, 10)
 		c.history.offer(q.value)
 		r.call.Request = "write " + c.padded(q.value)
 	}
-	o.input(func() { o.node.OnRequest(r.call) })
 }
 
 // padded fills a value up to write-bytes.
@@ -46,9 +49,12 @@ func (q *ownRequest) Finish(response any, refusal error) {
 	if p, ok := response.([]byte); ok {
 		response = string(p)
 	}
-	h, text := q.o.h, fmt.Sprint(response)
-	q.o.effect(0, func() {
-		if h.c.respond(q.request, refusal == nil); h.c.result.Violation != nil {
+	h, text, valueBytes := q.at, fmt.Sprint(response), 0
+	if q.read && refusal == nil {
+		valueBytes = len(text)
+	}
+	h.reply(q.request, refusal == nil, valueBytes, func() {
+		if h.c.result.Violation != nil {
 			return
 		}
 		if err := q.check(text, refusal != nil); err != nil {
@@ -58,7 +64,7 @@ func (q *ownRequest) Finish(response any, refusal error) {
 }
 
 func (q *ownRequest) check(response string, refused bool) error {
-	c := q.o.h.c
+	c := q.at.c
 	switch value := strings.TrimRight(response, "."); {
 	case refused && q.read:
 		return nil

@@ -19,12 +19,28 @@ type Protocol struct {
 	Name         string
 	Start        protocol.Protocol
 	WithTimeouts func(protocol.Timeouts) protocol.Protocol
+	// WithGroups replaces both, for a protocol that takes the setting groups.
+	WithGroups func(groups int) protocol.Protocol
+	Reads      string
+}
+
+// starter returns what starts a node.
+func (p Protocol) starter(timeouts protocol.Timeouts, groups int) protocol.Protocol {
+	switch {
+	case p.WithTimeouts != nil:
+		return p.WithTimeouts(timeouts)
+	case p.WithGroups != nil:
+		return p.WithGroups(groups)
+	}
+	return p.Start
 }
 
 const raftName = "raft"
 
 // maxOwnBytes bounds the written values at all nodes. Raft's servers share theirs, and those of the lab cannot.
 const maxOwnBytes = 2e8
+
+var errStoresTooMuch = errors.New("the nodes would store more than 200 MB: lower duration, writes, clients or write-bytes")
 
 // With returns the subject with further values for the setting protocol.
 func With(protocols ...Protocol) *study.Subject {
@@ -49,7 +65,7 @@ func namesOf(protocols []Protocol) []string {
 	return names
 }
 
-// chooseProtocol needs valid settings, because it starts a node to learn whether that can lead.
+// chooseProtocol needs valid settings, because it starts the nodes.
 func (s *setup) chooseProtocol() error {
 	i := slices.IndexFunc(s.protocols, func(p Protocol) bool { return p.Name == s.Protocol })
 	writes, _ := s.rates()
@@ -63,25 +79,45 @@ func (s *setup) chooseProtocol() error {
 	case !s.hasLoad():
 		return fmt.Errorf("%s is measured by its responses, so it needs writes or reads, and in a failover warm-up=1s",
 			s.Protocol)
-	case writes*(s.WarmUp+s.Duration).Seconds()*float64(s.Servers*s.Load.WriteBytes) > maxOwnBytes:
-		return errors.New("the nodes would store more than 200 MB: lower duration, writes, clients or write-bytes")
+	case !s.sizeIsOpen() && writes*(s.WarmUp+s.Duration).Seconds()*float64(s.Servers*s.Load.WriteBytes) > maxOwnBytes:
+		return errStoresTooMuch
 	}
 	s.own, s.program = s.protocols[i], newOwnNode
-	probe := newCluster(s, 0).hosts[0].program.(*ownNode)
-	err := probe.start()
-	_, leads := probe.node.(protocol.Leader)
-	s.leaderless = !leads
-	return err
+	if err := s.probe(); err != nil || !s.InRealTime() {
+		return err
+	}
+	s.program = newSocketNode
+	return nil
+}
+
+// probe starts the nodes, to learn whether they have leaders or roles.
+func (s *setup) probe() error {
+	s.leaderless, s.specialists, s.readers = true, false, nil
+	for _, h := range newCluster(s, 0).hosts {
+		if err := h.start(); err != nil && h.index == 0 {
+			return err
+		} else if err != nil {
+			continue // each run reports it
+		}
+		node := h.program.(*ownNode).node
+		_, leads := node.(protocol.Leader)
+		_, specialist := node.(protocol.Specialist)
+		s.leaderless, s.specialists = s.leaderless && !leads, s.specialists || specialist
+		if role := h.role(); role.Reads && role.Name != "" && !slices.Contains(s.readers, "the "+role.Name) {
+			s.readers = append(s.readers, "the "+role.Name)
+		}
+	}
+	return nil
 }
 
 // protocolOf returns what starts the node of a server.
 func (s *setup) protocolOf(server int) protocol.Protocol {
-	if s.own.WithTimeouts == nil {
-		return s.own.Start
-	}
+	return s.own.starter(s.timeoutsOf(server), s.Groups)
+}
+
+func (s *setup) timeoutsOf(server int) protocol.Timeouts {
 	cfg := s.configOf(server).WithDefaults()
-	return s.own.WithTimeouts(protocol.Timeouts{Election: cfg.ElectionTimeout, Spread: max(0, cfg.ElectionSpread),
-		Heartbeat: cfg.HeartbeatInterval})
+	return protocol.Timeouts{Election: cfg.ElectionTimeout, Spread: max(0, cfg.ElectionSpread), Heartbeat: cfg.HeartbeatInterval}
 }
 
 // ownConditions names the settings that a protocol of the lab does not get.
@@ -100,6 +136,7 @@ func (s *setup) ownConditions() []condition {
 		{strings.Join(ofRaft, " "), false, "protocol=raft"},
 		{"preset " + timeouts, s.own.WithTimeouts != nil, "protocol=raft, or one that has WithTimeouts"},
 		{"leader-region read-at route", !s.leaderless, "a protocol whose nodes have the method Leads"},
+		{"read-at route", !s.specialists, "a protocol whose nodes have no method Role"},
 	}
 }
 
@@ -115,7 +152,12 @@ func (s *setup) ownAssumptions() []string {
 	if s.crashes() {
 		all = append(all, "Only Raft has the measures no-leader, elected and first-commit. Compare protocols by outage.")
 	}
-	if s.leaderless {
+	if s.specialists {
+		all = append(all, "Each request of "+s.Protocol+" goes to a random node whose role takes it.")
+	}
+	if s.leaderless && s.specialists && s.hasFaults() {
+		all = append(all, s.Protocol+" names no leader, so an event's leader is a.")
+	} else if s.leaderless && !s.specialists {
 		all = append(all, s.Protocol+" names no leader. Requests go to any running node, and an event's leader is a.")
 	}
 	return all

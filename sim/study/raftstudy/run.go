@@ -12,8 +12,12 @@ import (
 )
 
 // Run is that of study.Setup.
-func (s *setup) Run(seed uint64) (study.Result, error) {
+func (s *setup) Run(seed uint64) (study.Result, error) { return s.Watch(seed, func(float64) {}) }
+
+// Watch is that of study.Lengthy.
+func (s *setup) Watch(seed uint64, progress func(share float64)) (study.Result, error) {
 	c := newCluster(s, seed)
+	c.progress = progress
 	c.simulate()
 	return c.result, c.err
 }
@@ -21,13 +25,19 @@ func (s *setup) Run(seed uint64) (study.Result, error) {
 // simulate is the one kind of run: an election, a warm-up, and from time zero on the events.
 func (c *cluster) simulate() {
 	defer c.conclude()
+	defer func() { c.sockets.close() }()
 	if c.found(); c.err != nil {
 		return
 	}
 	c.castRoles()
 	c.prepareLogs()
 	c.ideal = false
-	c.run(c.settleTime())
+	if c.InRealTime() {
+		c.sockets.slowDown()
+	} else {
+		c.run(c.settleTime())
+	}
+	c.clients.preload()
 	c.warmUp()
 	c.awaitTimeZero()
 	c.begin()
@@ -43,6 +53,7 @@ func (c *cluster) simulate() {
 	c.warnIfIdle(events)
 	c.warnIfNobodyWasDeposed()
 	c.qualifyVerdict()
+	c.reportSimplifications()
 }
 
 // conclude also ends a run that has panicked. A rule that is switched off may be one that Raft needs, and a server
@@ -97,12 +108,14 @@ func (c *cluster) warmUp() {
 	} else if c.program == nil {
 		c.until(c.patience(), func() bool { return c.commits })
 	}
-	c.run(c.WarmUp)
+	c.runWatched(c.WarmUp, 0)
 }
 
 // awaitTimeZero lets the events begin anywhere between two heartbeats, unless the scenario has its own moment.
 func (c *cluster) awaitTimeZero() {
 	switch {
+	case c.InRealTime():
+		return
 	case c.is(failover) && c.Failover.Timers == "fresh":
 		c.heartbeatAtOnce()
 	case c.is(failover) || c.setup.Events != nil || c.WarmUp > 0:
@@ -123,6 +136,12 @@ func (c *cluster) begin() {
 	c.Timeline.Trace = trace.New()
 	c.began, c.ends = c.Now(), c.Now()+c.Duration
 	c.term, c.messages, c.bytes, c.syncs = c.highestTerm(), 0, 0, 0
+	lastChange, _ := c.lastChange()
+	c.clients.messages, c.clients.bytes, c.clients.backlog = 0, 0, backlog{from: c.began + lastChange, to: c.ends}
+	for _, h := range c.hosts {
+		h.processorUse.reset(c.Now())
+		h.diskUse.reset(c.Now())
+	}
 	c.warnIfStarting()
 }
 
@@ -148,12 +167,19 @@ func (c *cluster) serve() {
 	if c.WarmUp == 0 {
 		c.clients.start()
 	}
-	c.run(c.Duration)
+	c.runWatched(c.Duration, c.WarmUp)
 	c.player.Report(&c.result)
 	c.reportTroubles()
 	c.reportRates()
+	if !c.hasLoad() {
+		return
+	}
+	if c.reportCapacity(); c.sockets != nil {
+		c.sockets.warnIfUnfaithful()
+	}
 	c.until(c.Duration, func() bool { return c.clients.pending == 0 }) // the last requests get their time
 	c.reportLatencies()
+	c.reportSteadiness()
 }
 
 // patience is how long a warm-up waits for the first commit.

@@ -88,7 +88,7 @@ func (c *cluster) prepareLogs() {
 func (c *cluster) writeWithout(behind ...*host) {
 	leader := c.servers[c.roles.Leader]
 	c.withheld = func(m *raft.Message) bool { return !m.Urgent() && slices.Contains(behind, c.server(m.To).host) }
-	leader.after(0, "write", func() { _, _, _ = leader.Propose(c.Now(), nil) }) // all before it fit, so it does
+	leader.inputAfter(0, "write", func() { _, _, _ = leader.Propose(leader.Now(), nil) }) // all before it fit, so it does
 	c.run(0)
 }
 
@@ -97,7 +97,7 @@ func (c *cluster) heartbeatAtOnce() {
 	sent := false
 	c.withheld = func(m *raft.Message) bool {
 		if to := c.server(m.To); m.Type == raft.MsgAppend && m.Urgent() {
-			to.after(0, "message", func() { to.Step(c.Now(), *m) })
+			to.inputAfter(0, "message", func() { to.Step(to.Now(), *m) })
 			sent = true
 		}
 		return m.Type == raft.MsgAppend

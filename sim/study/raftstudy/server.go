@@ -37,20 +37,31 @@ func (s *server) start() (err error) {
 	cfg := s.c.configOf(s.index)
 	cfg.ID, s.wakes, s.view = s.id, raft.Never, raft.RoleChange{Role: raft.Follower, Term: s.saved.Term}
 	s.requests = requests{proposed: map[uint64]*request{}, asked: map[uint64]*request{}}
-	s.Node, err = raft.New(cfg, s.reopen(), s.timeouts, s.c.Now())
+	s.Node, err = raft.New(cfg, s.reopen(), s.timeouts, s.Now())
 	return err
 }
 
-func (s *server) role() role { return role{s.view.Term, s.view.Role == raft.Leader} }
+func (s *server) role() role { return role{term: s.view.Term, leads: s.view.Role == raft.Leader} }
 
-func (s *server) receive(_ int, message any) { s.Step(s.c.Now(), *message.(*raft.Message)) }
+func (s *server) receive(_ int, message any) { s.Step(s.Now(), *message.(*raft.Message)) }
 
-func (s *server) refused(peer int) { s.PeerUnreachable(s.c.Now(), s.c.servers[peer].id) }
+func (s *server) wake() {
+	if s.wakes <= s.Now() {
+		s.wakes = raft.Never
+		s.Tick(s.Now())
+	}
+}
+
+func (s *server) refused(peer int) {
+	s.input(func() { s.PeerUnreachable(s.Now(), s.c.servers[peer].id) })
+}
 
 func (s *server) closed(peer int) {
-	if s.view.Leader == s.c.servers[peer].id {
-		s.LeaderConnectionLost(s.c.Now())
-	}
+	s.input(func() {
+		if s.view.Leader == s.c.servers[peer].id {
+			s.LeaderConnectionLost(s.Now())
+		}
+	})
 }
 
 func (s *server) describe(message any) trace.Detail {
@@ -76,12 +87,12 @@ func (s *server) sendAll(messages []raft.Message) {
 		to := c.server(m.To).index
 		c.encoded = raftwire.Append(c.encoded[:0], m)
 		c.Note("send", uint64(m.Type), uint64(to), m.Term, m.PrevIndex, m.Commit, uint64(len(c.encoded)))
-		s.send(to, m, len(c.encoded), m.Urgent())
+		s.send(0, to, m, len(c.encoded), m.Urgent())
 	}
 }
 
 // flush does what the server wants done, and plans when to wake it.
-func (s *server) flush() {
+func (s *server) flush(bool) {
 	c := s.c
 	for s.HasReady() {
 		rd := s.Ready()
@@ -98,12 +109,11 @@ func (s *server) flush() {
 		watch(s)
 	}
 	s.write()
-	if at := max(c.Now(), s.NextDeadline()); at < s.wakes {
+	if at := max(s.Now(), s.NextDeadline()); at < s.wakes {
 		s.wakes = at
 		s.after(at-c.Now(), "timer", func() {
 			if s.wakes == at {
-				s.wakes = raft.Never
-				s.Tick(c.Now())
+				s.ring()
 			}
 		})
 	}
@@ -118,6 +128,6 @@ func (s *server) apply(entries []raft.Entry) {
 	}
 	if len(entries) > 0 {
 		s.c.commits = true
-		s.Applied(s.c.Now(), s.applied.Index)
+		s.Applied(s.Now(), s.applied.Index)
 	}
 }

@@ -18,8 +18,11 @@ type setup struct {
 	Events   study.Events
 	WarmUp   time.Duration `about:"time under load before time zero, from the first commit on; with events 1s by default"`
 	Servers  int           `about:"number of voters"`
+	Groups   int           `about:"relay groups of pigpaxos; none: the leader sends to each follower itself, as in Paxos"`
 	Duration time.Duration `about:"simulated time from time zero on; a failover without load ends earlier if it succeeds"`
 	study.Network
+	study.Costs
+	Sockets      socketSettings
 	Retransmit   bool   `about:"as in TCP, a lost message is sent again, and holds up those behind it; off: it is gone"`
 	LeaderRegion string `about:"region of the first leader, with a matrix of latencies; any: the seed chooses a server"`
 
@@ -36,10 +39,12 @@ type setup struct {
 	single  setting.List // the settings for single servers
 	mayLead []int        // the indexes of the servers that may be the first leader
 
-	protocols  []Protocol          // that it may choose from
-	own        Protocol            // the chosen one
-	program    func(*host) program // nil: Raft
-	leaderless bool                // the program cannot tell whether it leads
+	protocols   []Protocol          // that it may choose from
+	own         Protocol            // the chosen one
+	program     func(*host) program // nil: Raft
+	leaderless  bool                // the program cannot tell whether it leads
+	specialists bool                // the program's roles say which server takes a request
+	readers     []string            // the roles that take reads at first
 }
 
 const anyRegion = "any"
@@ -52,11 +57,13 @@ const (
 	maxWriteBytes = 8 << 20
 	maxClients    = 10_000
 	maxKeys       = 1_000_000
+	maxCost       = 10 * time.Second
 )
 
 // Resolve is that of study.Setup.
 func (s *setup) Resolve(given func(string) bool) error {
 	s.deriveTimeouts(given)
+	s.Load.deriveRates(given)
 	if s.Raft.MaxClockDriftPercent == 0 {
 		s.Raft.MaxClockDriftPercent = raft.None
 	}
@@ -73,6 +80,7 @@ func (s *setup) Resolve(given func(string) bool) error {
 		s.Join = joinSettings{}
 	}
 	s.Raft.Quorums = s.QuorumSizes
+	s.deriveTimeScale(given)
 	err := errors.Join(s.validate(), s.placeLeader())
 	if err == nil {
 		err = s.chooseProtocol()
@@ -160,12 +168,14 @@ func (s *setup) validate() error {
 		return errors.New("load would disturb what logs=different and timers=fresh prepare: leave out those or warm-up")
 	case s.WarmUp > study.MaxDuration:
 		return fmt.Errorf("warm-up must be at most %v", study.MaxDuration)
+	case max(s.SendCost, s.ReceiveCost, s.RequestCost, s.KibCost) > maxCost:
+		return fmt.Errorf("a cost must be at most %v", maxCost)
 	case s.Partition.Heal >= s.Duration:
 		return errors.New("heal must be shorter than duration, or none")
 	case max(s.QuorumSizes.Election, s.QuorumSizes.Commit) > s.Servers:
 		return fmt.Errorf("quorums=%v needs more than %d servers", s.QuorumSizes, s.Servers)
 	}
-	if err := errors.Join(s.Load.validate(), s.validateEvents()); err != nil {
+	if err := errors.Join(s.Load.validate(s.RequestCost), s.validateEvents(), s.validateSockets()); err != nil {
 		return err
 	}
 	cfg := s.Raft.WithDefaults()
@@ -177,7 +187,7 @@ func (s *setup) validate() error {
 	if err := errors.Join(cfg.Validate(), raft.CheckQuorums(cfg.Quorums, configurations...)); err != nil {
 		return errors.New(settingNames.Replace(err.Error()))
 	}
-	return s.checkSize(cfg)
+	return s.checkSize()
 }
 
 func (s *setup) validateEvents() error {
@@ -192,25 +202,6 @@ func (s *setup) validateEvents() error {
 	}
 	return s.Events.Check(study.Scope{Hosts: s.Servers + s.joiners(), Roles: true, Duration: s.Duration,
 		Verbs: []study.Verb{study.Crash, study.Kill, study.Restart, study.Cut, study.Delay, study.Loss, study.Disk, study.Join}})
-}
-
-func (s *setup) checkSize(cfg raft.Config) error {
-	loaded, servers := (s.WarmUp + s.Duration).Seconds(), float64(s.Servers+max(0, s.joiners()-1))
-	writes, reads := s.rates()
-	entries := float64(loaded*writes) + float64(s.Join.LogEntries)
-	rounds := (loaded+(3*s.settleTime()).Seconds())/cfg.HeartbeatInterval.Seconds() + float64(loaded*reads) + entries
-	switch {
-	case 2*rounds*servers > maxMessages && s.Load.Clients > 0:
-		return errors.New("a run would have too many messages: lower duration, warm-up or clients, or raise think-time")
-	case 2*rounds*servers > maxMessages:
-		return errors.New("a run would have too many messages: lower duration, servers, writes, reads or log-entries, " +
-			"or raise heartbeat-interval")
-	case s.Load.WriteBytes > maxWriteBytes:
-		return errors.New("write-bytes must be at most 8388608")
-	case float64(entries*servers*float64(s.Load.WriteBytes))+float64(s.Join.SnapshotBytes) > maxBytes:
-		return errors.New("a run would send too much: lower duration, writes, write-bytes, log-entries or snapshot-bytes")
-	}
-	return nil
 }
 
 // settleTime is how long heartbeats and their responses take to reach a steady state.

@@ -52,17 +52,17 @@ func (s *server) store(rd *raft.Ready) {
 	}
 	for _, r := range rd.LogReads {
 		entries := s.read(r)
-		s.after(s.diskTime(), "log read", func() { s.LogRead(s.c.Now(), r, entries, nil) })
+		s.inputAfter(s.diskTime(), "log read", func() { s.LogRead(s.Now(), r, entries, nil) })
 	}
 	for _, r := range rd.ChunkReads {
-		s.after(s.diskTime(), "chunk read", func() { s.readChunk(r) })
+		s.inputAfter(s.diskTime(), "chunk read", func() { s.readChunk(r) })
 	}
 	if w := rd.ChunkWrite; w != nil {
-		s.after(s.diskTime(), "chunk write", func() {
+		s.inputAfter(s.diskTime(), "chunk write", func() {
 			if w.Done {
 				s.log, s.undo, s.snapshot, s.applied = nil, nil, w.Meta, w.Meta
 			}
-			s.ChunkWritten(s.c.Now(), *w, nil)
+			s.ChunkWritten(s.Now(), *w, nil)
 		})
 	}
 }
@@ -84,7 +84,7 @@ func (s *server) readChunk(r raft.ChunkRead) {
 	}
 	from, _ := binary.Uvarint(r.Cursor)
 	to := min(from+uint64(len(chunk)), s.c.Join.SnapshotBytes)
-	s.ChunkRead(s.c.Now(), r, meta, chunk[:to-from], binary.AppendUvarint(nil, to), to == s.c.Join.SnapshotBytes, nil)
+	s.ChunkRead(s.Now(), r, meta, chunk[:to-from], binary.AppendUvarint(nil, to), to == s.c.Join.SnapshotBytes, nil)
 }
 
 func (s *server) write() {
@@ -94,9 +94,9 @@ func (s *server) write() {
 	group, takes := s.waiting, time.Duration(0)
 	s.writing, s.waiting = true, nil
 	if slices.ContainsFunc(group, func(rd raft.Ready) bool { return rd.MustPersist() }) {
-		takes = s.syncTime()
+		takes = s.syncTime(s.Now())
 	}
-	s.after(takes, "sync", func() {
+	s.inputAfter(takes, "sync", func() {
 		s.writing = false
 		for i := range group {
 			if hs := group[i].HardState; hs != nil {
@@ -106,6 +106,6 @@ func (s *server) write() {
 		}
 		last := group[len(group)-1].ID
 		s.undo = slices.DeleteFunc(s.undo, func(old overwritten) bool { return old.by <= last })
-		s.Persisted(s.c.Now(), last)
+		s.Persisted(s.Now(), last)
 	})
 }

@@ -79,7 +79,19 @@ var Subject = &study.Subject{
 			About: "longest time without a successful read, at most the duration"},
 		{Name: "read-throughput", Unit: "per s", Appended: true,
 			About: "successful reads over time; in a table, their mean rate", OverTime: true},
+		ofCapacity(study.Requests, "per s", "successful writes and reads"),
+		ofCapacity(study.RequestLatency, "ms", "mean latency of the writes and reads that succeeded"),
+		ofCapacity(study.RequestLatency+"-p99", "ms", "99th percentile of the latency of writes and reads"),
+		ofCapacity("utilization", "%", "of the busiest host's processor"),
+		ofCapacity(study.MessagesPerRequest, "messages", "of all servers and clients, for each successful request"),
+		ofCapacity(study.BytesPerRequest, "B", "in those messages"),
 	},
+	Loads:      []string{"clients", "rate", "writes", "reads"},
+	Essentials: []string{"writes", "reads", "write-share", "write-bytes", "keys", "latency", "disk", "time-scale"},
+}
+
+func ofCapacity(name, unit, about string) study.Measure {
+	return study.Measure{Name: name, Unit: unit, About: about, Appended: true, OfCapacity: true}
 }
 
 func rule(r raft.Rules, about string) study.Rule {
@@ -94,10 +106,11 @@ func preset(cfg raft.Config) func() study.Setup {
 			Protocol: raftName, Scenario: failover, Servers: 5, Duration: 20 * time.Second, LeaderRegion: anyRegion,
 			Network: study.Network{Latency: study.Uniform(100*time.Microsecond, 300*time.Microsecond)},
 			Disk:    study.Between(time.Millisecond, 3*time.Millisecond),
+			Costs:   study.Costs{Batches: true},
 			Raft:    cfg, preset: cfg, Autopilot: autopilot.DefaultConfig(),
 			Failover: failoverSettings{Failures: 1, Crash: "host", Logs: "equal", Timers: "running"},
 			Load: loadSettings{Writes: 100, WriteBytes: 100, Reads: 100, ReadMode: byLease, ReadAt: "leader",
-				Keys: 1, Route: toNewest, ThinkTime: time.Millisecond, ClientTimeout: 5 * time.Second},
+				Rate: 200, WriteShare: 50, Keys: 1, Route: toNewest, ThinkTime: time.Millisecond, ClientTimeout: 5 * time.Second},
 			Join:      joinSettings{LogEntries: 1000},
 			Partition: partitionSettings{Cut: "leader"},
 		}

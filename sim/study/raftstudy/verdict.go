@@ -28,6 +28,7 @@ type verdict struct {
 type register struct {
 	writes []uint64
 	known  uint64 // the newest that a response has acknowledged or shown, so that all later reads must see it
+	stored bool   // a write has given the key a value
 }
 
 type lease struct {
@@ -51,6 +52,8 @@ func (c *cluster) qualifyVerdict() {
 	case c.result.Violation != nil:
 	case ofRaft && (unread || !c.checksReads()):
 		c.result.Checked = figure3
+	case unread && c.Load.Preload && len(l.reads.at) > 0:
+		c.result.Checked = "reads of the preloaded value"
 	case unread:
 		c.result.Checked = ""
 		c.result.Warn("Safety was not checked: for a protocol of the lab, both writes and reads must succeed.")
@@ -112,14 +115,14 @@ func (s *storage) runs() (runs []trace.Run) {
 	return runs
 }
 
-// checkRead sees a read that the server answers from its present state.
-func (s *server) checkRead(r *request) {
-	if s.applied.Index < r.mustSee {
+// checkRead sees the response to a read, which the server took from its state at an index.
+func (s *server) checkRead(r *request, index uint64) {
+	if index < r.mustSee {
 		s.c.violate(staleRead, fmt.Sprintf("%s reads key %d at index %d, but a client knew of its write in entry %d "+
-			"before the read began.", s.name, r.key, s.applied.Index, r.mustSee), s.name)
+			"before the read began.", s.name, r.key, index, r.mustSee), s.name)
 	}
 	key := s.c.verdict.register(r.key)
-	if seen, _ := slices.BinarySearch(key.writes, s.applied.Index+1); seen > 0 {
+	if seen, _ := slices.BinarySearch(key.writes, index+1); seen > 0 {
 		key.known = max(key.known, key.writes[seen-1])
 	}
 }
@@ -132,7 +135,7 @@ func (s *server) checkWrite(w *request) {
 	for _, other := range c.servers {
 		if other != s && !other.down && other.role().leads {
 			if index, ok := other.localRead(w.key); ok && index <= other.applied.Index {
-				other.checkRead(&request{key: w.key, mustSee: key.known})
+				other.checkRead(&request{key: w.key, mustSee: key.known}, other.applied.Index)
 			}
 		} else if l := c.verdict.leases[other]; other != s && l.term < w.term && c.Now() < l.until {
 			delete(c.verdict.leases, other)
@@ -143,7 +146,7 @@ func (s *server) checkWrite(w *request) {
 }
 
 func (s *server) noteLease() {
-	if until, sole, index := s.Lease(s.c.Now()); index > 0 && !sole {
+	if until, sole, index := s.Lease(s.Now()); index > 0 && !sole {
 		s.c.verdict.leases[s] = lease{s.view.Term, until}
 	}
 }

@@ -50,7 +50,7 @@ func TestAClientsOwnStaleReadIsFound(t *testing.T) {
 	c.simulate()
 	require.Nil(t, c.result.Violation)
 	old := c.servers[c.roles.Leader]
-	old.request(&request{read: true})
+	old.request(&request{read: true})()
 	old.answer(&raft.Ready{Reads: []raft.ReadState{{Index: old.applied.Index}}})
 	require.Equal(t, staleRead, c.result.Violation.Property)
 }

@@ -17,7 +17,7 @@ func Bars(title, method, label string, bars []Bar) string {
 			place[b.Group] = float64(len(place))
 			c.x.names, c.x.ticks = append(c.x.names, b.Group), append(c.x.ticks, place[b.Group])
 		}
-		c.add(b.Series, point{place[b.Group], stats.Estimate{Value: b.Value, Low: b.Low, High: b.High}, false})
+		c.add(b.Series, point{x: place[b.Group], order: place[b.Group], Estimate: stats.Estimate{Value: b.Value, Low: b.Low, High: b.High}})
 	}
 	c.y.origin = 1
 	return c.svg()

@@ -22,6 +22,8 @@ type chart struct {
 	verdict  string
 	cautions []string
 	unsafe   bool
+	// footnotes are never red.
+	footnotes []string
 }
 
 type axis struct {
@@ -39,12 +41,16 @@ type axis struct {
 type curve struct {
 	name, note string
 	points     []point
+	// prediction is the name of the simulator's curve, if this curve is its measurement on sockets.
+	prediction *string
 }
 
 type point struct {
-	x float64
+	x, order float64 // a line joins its points in their order
 	stats.Estimate
-	unsafe bool
+	across *stats.Estimate // x with its interval, if x is a measure
+	// An overloaded point has no value, and lies on the upper edge.
+	unsafe, troubled, overloaded bool
 }
 
 // mark is a published figure. It holds for each x if that is NaN.
@@ -58,7 +64,11 @@ func (r report) chart(plot study.Plot) *chart {
 	m, _ := r.Of.Measure(plot.Measure)
 	q, cells := r.settled(plot.Quantity), r.Select(plot.Where)
 	fixed, _ := r.pinned(plot.Where, plot.Where)
-	c := &chart{kind: kind, title: cmp.Or(plot.Title, r.Title, m.Name+" ("+m.About+")"),
+	title := m.Name + " (" + m.About + ")"
+	if m.Name == study.RequestLatency && r.Across(plot) == study.Requests {
+		title = "Latency against throughput"
+	}
+	c := &chart{kind: kind, title: cmp.Or(plot.Title, r.Title, title),
 		method: strings.Trim(r.label(fixed)+"; "+r.method()+"; "+r.tooFew(q), "; "),
 		x:      axis{log: strings.Contains(plot.Log, "x")},
 		y:      axis{log: strings.Contains(plot.Log, "y"), label: r.name(m.Name) + " (" + r.describe(q) + ")"}}
@@ -85,17 +95,20 @@ func (r report) chart(plot study.Plot) *chart {
 		c.lanes, c.y.upTo = lanes(cells, c.curves), plot.UpTo
 	default:
 		place = c.layOut(along, cells)
-		for _, cell := range cells {
-			c.add(name(cell), point{place[cell.Label.Get(along.Name)], r.estimate(q, cell), isUnsafe(cell)})
-		}
+		r.addPoints(c, plot, name, func(cell *study.Cell) float64 { return place[cell.Label.Get(along.Name)] })
 	}
-	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells, q), slices.ContainsFunc(cells, isUnsafe)
+	c.footnotes = r.footnotes(cells)
+	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells, q, r.Across(plot)), slices.ContainsFunc(cells, isUnsafe)
 	for i, cell := range cells {
 		if isUnsafe(cell) && (kind == "cdf" || kind == "series") {
 			c.curves[i].note += " " + unsafeMark
 		}
 	}
 	for _, f := range r.Published {
+		if r.Across(plot) != "" {
+			r.markAcross(c, plot, f, name)
+			continue
+		}
 		var curves []string
 		for _, cell := range r.Select(f.Where) {
 			if slices.Contains(cells, cell) && !slices.Contains(curves, name(cell)) {
@@ -110,7 +123,57 @@ func (r report) chart(plot study.Plot) *chart {
 			c.mark(f, q, x, curves)
 		}
 	}
+	if r.Across(plot) != "" && c.marks != nil {
+		c.footnotes = append(c.footnotes, "A cross has one published coordinate. Its other coordinate is that of our point.")
+	}
 	return c
+}
+
+// addPoints gives each cell of lines or bars its point. place returns where a cell lies along the plot's dimension.
+func (r report) addPoints(c *chart, plot study.Plot, name func(*study.Cell) string, place func(*study.Cell) float64) {
+	q, across := r.settled(plot.Quantity), r.settled(study.Quantity{Measure: r.Across(plot)})
+	if across.Measure != "" {
+		c.x.label, c.x.ticks = r.name(across.Measure)+" ("+r.describe(across)+")", nil
+	}
+	for _, cell := range r.Select(plot.Where) {
+		p := point{x: place(cell), order: place(cell), Estimate: r.estimate(q, cell), unsafe: isUnsafe(cell),
+			troubled: r.troubles(cell) != "", overloaded: unbounded(q.Measure, cell) > 0}
+		if p.overloaded {
+			p.Value = study.Never
+		}
+		if across.Measure != "" {
+			p.across = new(r.estimate(across, cell))
+			if p.x = p.across.Value; math.IsNaN(p.x) {
+				p.Value = math.NaN()
+			}
+		}
+		if curve := c.add(name(cell), p); cell.InRealTime() && cell.Label.Has(study.RunOn) {
+			curve.prediction = new(name(&study.Cell{Label: cell.Label.With(study.Pair{Name: study.RunOn, Value: study.OnSimulator})}))
+		}
+	}
+}
+
+// markAcross adds a published figure to a plot whose axes are both measures. Our own value gives the other coordinate.
+func (r report) markAcross(c *chart, plot study.Plot, f study.Published, name func(*study.Cell) string) {
+	for _, cell := range r.Select(f.Where) {
+		if !slices.Contains(r.Select(plot.Where), cell) || f.Bound != "" || f.PercentOf != nil || plot.PercentOf != nil {
+			continue
+		}
+		q := r.settled(plot.Quantity)
+		m := mark{r.mean(plot.X, cell), r.estimate(q, cell).Value,
+			slices.IndexFunc(c.curves, func(s *curve) bool { return s.name == name(cell) })}
+		switch statistic := quantity(f).Statistic; {
+		case f.Measure == plot.X && statistic == "mean":
+			m.x = f.Value
+		case f.Measure == q.Measure && statistic == q.Statistic:
+			m.y = f.Value
+		default:
+			continue
+		}
+		if !math.IsNaN(m.x + m.y) {
+			c.marks = append(c.marks, m)
+		}
+	}
 }
 
 // layOut makes the x axis, and returns the place of each value of its dimension.
@@ -139,13 +202,14 @@ func (c *chart) layOut(d study.Dimension, cells []*study.Cell) map[string]float6
 }
 
 // add puts a point on the named curve, which it begins if need be.
-func (c *chart) add(name string, p point) {
+func (c *chart) add(name string, p point) *curve {
 	i := slices.IndexFunc(c.curves, func(s *curve) bool { return s.name == name })
 	if i < 0 {
 		i, c.curves = len(c.curves), append(c.curves, &curve{name: name})
 	}
 	c.curves[i].points = append(c.curves[i].points, p)
-	slices.SortFunc(c.curves[i].points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
+	slices.SortFunc(c.curves[i].points, func(a, b point) int { return cmp.Compare(a.order, b.order) })
+	return c.curves[i]
 }
 
 // mark adds a published figure about some curves, if it is of the quantity that the chart shows.
@@ -203,7 +267,7 @@ func cumulative(name string, values, grid []float64) *curve {
 	}
 	for i, x := range grid {
 		if all.Runs > 0 && (i == 0 || i == len(grid)-1 || upTo(i-1) != upTo(i+1)) {
-			c.points = append(c.points, point{x, stats.Share(upTo(i), all.Runs), false})
+			c.points = append(c.points, point{x: x, Estimate: stats.Share(upTo(i), all.Runs)})
 		}
 	}
 	return c
@@ -223,7 +287,7 @@ func overTime(name string, cell *study.Cell, q study.Quantity) *curve {
 	slices.Sort(times)
 	c := &curve{name: name}
 	for _, t := range times {
-		c.points = append(c.points, point{t, stats.Of(q.Statistic, at[t]), false})
+		c.points = append(c.points, point{x: t, Estimate: stats.Of(q.Statistic, at[t])})
 	}
 	return c
 }

@@ -32,6 +32,23 @@ func curvePen(i int) pen {
 		glyph: draw.GlyphStyle{Color: ink, Radius: 2.5, Shape: draw.CircleGlyph{}}}
 }
 
+// pen returns that of a curve. A measurement on sockets is dashed, in the colour of its prediction.
+func (c *chart) pen(i int) pen {
+	if name := c.curves[i].prediction; name != nil {
+		if k := slices.IndexFunc(c.curves, func(s *curve) bool { return s.name == *name }); k >= 0 && c.kind == "lines" {
+			p := c.pen(k)
+			p.line.Dashes, p.glyph.Shape, p.glyph.Radius = []vg.Length{3, 3}, draw.RingGlyph{}, 3.2
+			return p
+		}
+	}
+	for _, earlier := range c.curves[:i] {
+		if earlier.prediction != nil && c.kind == "lines" {
+			i--
+		}
+	}
+	return curvePen(i)
+}
+
 var (
 	publishedPoint = pen{name: "published",
 		glyph: draw.GlyphStyle{Color: color.Black, Radius: 3.5, Shape: cross{}}}
@@ -39,8 +56,12 @@ var (
 		line: draw.LineStyle{Color: color.Black, Width: 1, Dashes: []vg.Length{4, 3}}}
 	censoredPoint = pen{name: "k/n: k of n runs censored",
 		glyph: draw.GlyphStyle{Color: color.Black, Radius: 4, Shape: draw.PyramidGlyph{}}}
-	unsafePoint = pen{name: unsafeMark, glyph: draw.GlyphStyle{Color: alarm, Radius: 7, Shape: draw.SquareGlyph{}}}
-	alarm       = color.NRGBA{190, 0, 0, 255}
+	unsafePoint   = pen{name: unsafeMark, glyph: draw.GlyphStyle{Color: alarm, Radius: 7, Shape: draw.SquareGlyph{}}}
+	troubledPoint = pen{name: "marked: see below",
+		glyph: draw.GlyphStyle{Color: color.Black, Radius: 5.5, Shape: draw.RingGlyph{}}}
+	overloadedPoint = pen{name: "overloaded: no finite latency",
+		glyph: draw.GlyphStyle{Color: color.Black, Radius: 4, Shape: draw.TriangleGlyph{}}}
+	alarm = color.NRGBA{190, 0, 0, 255}
 )
 
 // cross is bolder than the library's.
@@ -62,11 +83,8 @@ func (p pen) Thumbnail(on *draw.Canvas) {
 }
 
 func (c *chart) legend() (pens []pen) {
-	censored, unsafe := false, false
 	for i, curve := range c.curves {
-		censored = censored || slices.ContainsFunc(curve.points, func(p point) bool { return p.Censored > 0 })
-		unsafe = unsafe || slices.ContainsFunc(curve.points, func(p point) bool { return p.unsafe })
-		if p := curvePen(i); curve.name+curve.note != "" {
+		if p := c.pen(i); curve.name+curve.note != "" {
 			if p.name = curve.name + curve.note; c.kind == "bars" {
 				p.line.Width, p.line.Dashes = 7, nil
 			}
@@ -79,12 +97,15 @@ func (c *chart) legend() (pens []pen) {
 	if slices.ContainsFunc(c.marks, func(m mark) bool { return !math.IsNaN(m.x) }) {
 		pens = append(pens, publishedPoint)
 	}
-	if censored && c.kind == "lines" {
-		pens = append(pens, censoredPoint)
+	explain := func(p pen, applies func(point) bool) {
+		if c.kind == "lines" && slices.ContainsFunc(c.curves, func(s *curve) bool { return slices.ContainsFunc(s.points, applies) }) {
+			pens = append(pens, p)
+		}
 	}
-	if unsafe && c.kind == "lines" {
-		pens = append(pens, unsafePoint)
-	}
+	explain(censoredPoint, func(p point) bool { return p.Censored > 0 })
+	explain(overloadedPoint, func(p point) bool { return p.overloaded })
+	explain(troubledPoint, func(p point) bool { return p.troubled && !p.overloaded })
+	explain(unsafePoint, func(p point) bool { return p.unsafe })
 	return pens
 }
 
@@ -120,8 +141,8 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 			thickness := 0.8 / float64(len(c.curves))
 			f.bars(curvePen(i), curve.points, thickness*(float64(i)+0.5)-0.4, thickness, c.marks)
 		case "lines":
-			f.line(curvePen(i), points)
-			f.dots(curvePen(i), points, i)
+			f.line(c.pen(i), points)
+			f.dots(c.pen(i), points, i)
 		default:
 			f.band(colors[i%len(colors)], points)
 			f.line(curvePen(i), points)
@@ -130,7 +151,7 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 	for _, m := range c.marks {
 		line, glyph := publishedLevel.line, publishedPoint.glyph
 		if m.curve >= 0 && c.kind != "bars" {
-			line.Color, glyph.Color = colors[m.curve%len(colors)], colors[m.curve%len(colors)]
+			line.Color, glyph.Color = c.pen(m.curve).line.Color, c.pen(m.curve).line.Color
 		}
 		if math.IsNaN(m.x) {
 			f.StrokeLines(line, []vg.Point{f.at(f.x.Min, m.y), f.at(f.x.Max, m.y)})
@@ -140,7 +161,7 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 	}
 }
 
-// line joins the points, with a gap where censored runs hide the value.
+// line joins the points, with a gap where censored runs or overload hide the value.
 func (f frame) line(p pen, points []point) {
 	paths := [][]vg.Point{nil}
 	for _, at := range points {
@@ -164,6 +185,8 @@ func (f frame) dots(p pen, points []point, nth int) {
 			beside.X, note.XAlign = place.X-5, draw.XRight
 		}
 		switch {
+		case at.overloaded:
+			glyph.Shape, glyph.Radius = overloadedPoint.glyph.Shape, overloadedPoint.glyph.Radius
 		case at.Censored > 0:
 			if glyph.Shape, glyph.Radius = censoredPoint.glyph.Shape, censoredPoint.glyph.Radius; at.Value == study.Never {
 				beside.Y -= vg.Length(5 + 9*nth)
@@ -177,10 +200,16 @@ func (f frame) dots(p pen, points []point, nth int) {
 		if f.DrawGlyphNoClip(glyph, place); at.unsafe {
 			f.DrawGlyphNoClip(unsafePoint.glyph, place)
 		}
+		if at.troubled && !at.overloaded {
+			f.DrawGlyphNoClip(troubledPoint.glyph, place)
+		}
 	}
 }
 
 func (f frame) interval(ink color.Color, p point) {
+	if x := p.across; x != nil && x.Low < x.High {
+		f.StrokeLines(draw.LineStyle{Color: ink, Width: 1}, []vg.Point{f.at(x.Low, p.Value), f.at(x.High, p.Value)})
+	}
 	if math.IsNaN(p.Low) || p.Low == p.High {
 		return
 	}
@@ -221,11 +250,16 @@ func (f frame) bars(p pen, points []point, shift, thickness float64, marks []mar
 			end = max(end, f.origin)
 		}
 		note, label, place := style(8), short(at.Value), f.at(at.x, end).Add(vg.Point{X: 4})
-		if at.Censored > 0 {
+		if at.overloaded {
+			label = string(study.Overloaded)
+		} else if at.Censored > 0 {
 			at.Low = math.NaN()
 			label = cell(at.Estimate)
 		} else if math.IsNaN(at.Value) {
 			label = "no value"
+		}
+		if at.troubled && !at.overloaded {
+			label += " (marked)"
 		}
 		if at.unsafe {
 			label, note.Color = label+" "+unsafeMark, alarm

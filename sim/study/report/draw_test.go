@@ -15,7 +15,7 @@ func TestTheLabelOfABarAvoidsAPublishedMark(t *testing.T) {
 	labelAt := func(marks ...mark) float64 {
 		c := &chart{kind: "bars", x: axis{names: []string{"a", "b"}, ticks: []float64{0, 1}}, marks: marks}
 		for i, v := range []float64{12.3, 100} {
-			c.add("", point{float64(i), stats.Estimate{Value: v, Low: v, High: v}, false})
+			c.add("", point{x: float64(i), Estimate: stats.Estimate{Value: v, Low: v, High: v}})
 		}
 		x, err := strconv.ParseFloat(regexp.MustCompile(`<text x="([\d.]+)"[^>]*>12\.3<`).FindStringSubmatch(c.svg())[1], 64)
 		require.NoError(t, err)

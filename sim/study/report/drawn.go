@@ -41,7 +41,7 @@ func (r report) byDrawn() (tables []string) {
 			}
 		}
 		if len(rows) > len(r.Cells) {
-			more := report{Plan: &split}.tables(rows)
+			more := report{Plan: &split, capacity: r.capacity}.tables(rows)
 			more[0] = "The same runs by " + d.Name + ":\n" + more[0]
 			tables = append(tables, more...)
 		}

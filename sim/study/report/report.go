@@ -19,10 +19,14 @@ type File struct{ Name, Text string }
 
 // Files returns the results of the runs that have ended. The first file has the tables, and the second the runs.
 func Files(name string, p *study.Plan, draw DrawCommand) []File {
-	r := report{p, draw}
+	r := report{Plan: p, draw: draw}
+	r.capacity = r.aboutCapacity()
 	files := []File{{name + ".txt", r.text()}, {name + "-runs.csv", r.runs()}}
 	if slices.ContainsFunc(r.measured(), func(m study.Measure) bool { return m.OverTime }) {
 		files = append(files, File{name + "-series.csv", r.series()})
+	}
+	if r.capacity && r.has(study.Requests) {
+		files = append(files, File{name + "-hosts.csv", r.hosts()})
 	}
 	for _, plot := range r.plots() {
 		if r.has(plot.Measure) {
@@ -34,7 +38,10 @@ func Files(name string, p *study.Plan, draw DrawCommand) []File {
 
 // Names returns the names that Files may give, before the runs have shown what they measure.
 func Names(name string, p *study.Plan) []string {
-	names := []string{name + ".txt", name + "-runs.csv", name + "-series.csv"}
+	names := []string{name + ".txt", name + "-runs.csv", name + "-series.csv", name + "-hosts.csv"}
+	if p.Plots == nil && p.Loads().Values != nil {
+		names = append(names, latencyAgainstThroughput.Name+".svg")
+	}
 	for _, plot := range p.Plots {
 		names = append(names, cmp.Or(plot.Name, plot.Measure)+".svg")
 	}
@@ -46,8 +53,13 @@ func Names(name string, p *study.Plan) []string {
 
 type report struct {
 	*study.Plan
-	draw DrawCommand
+	draw     DrawCommand
+	capacity bool // see aboutCapacity
 }
+
+// latencyAgainstThroughput is among the default plots of a study that raises the load of hosts with costs.
+var latencyAgainstThroughput = study.Plot{Name: "latency-throughput", X: study.Requests,
+	Quantity: study.Quantity{Measure: study.RequestLatency}}
 
 // any tells whether a run has a value of a measure that passes a test.
 func (r report) any(measure string, ok func(float64) bool) bool {
@@ -55,11 +67,14 @@ func (r report) any(measure string, ok func(float64) bool) bool {
 }
 
 func (r report) has(measure string) bool {
-	return r.any(measure, func(v float64) bool { return !math.IsNaN(v) })
+	return r.any(measure, func(v float64) bool { return !math.IsNaN(v) }) ||
+		slices.ContainsFunc(r.Cells, func(c *study.Cell) bool { return unbounded(measure, c) > 0 })
 }
 
 func (r report) measured() []study.Measure {
-	return slices.DeleteFunc(slices.Clone(r.Of.Measures), func(m study.Measure) bool { return !r.has(m.Name) })
+	return slices.DeleteFunc(slices.Clone(r.Of.Measures), func(m study.Measure) bool {
+		return !r.has(m.Name) || m.OfCapacity && !r.capacity
+	})
 }
 
 // name returns that of a measure, and says so if its value is only the last of a series.
@@ -81,18 +96,27 @@ func (r report) columns() (columns []study.Quantity) {
 	if r.Table != nil {
 		return r.Table
 	}
+	var rest []study.Quantity
 	for _, m := range r.measured() {
-		columns = append(columns, study.Quantity{Measure: m.Name})
+		if q := (study.Quantity{Measure: m.Name}); m.OfCapacity {
+			columns = append(columns, q)
+		} else {
+			rest = append(rest, q)
+		}
 	}
-	return columns
+	return append(columns, rest...)
 }
 
 func (r report) plots() (plots []study.Plot) {
 	if r.Plots != nil {
 		return r.Plots
 	}
+	if r.capacity && r.Loads().Values != nil {
+		plots = append(plots, latencyAgainstThroughput)
+	}
+	named := len(plots)
 	for _, q := range r.columns() {
-		if !slices.ContainsFunc(plots, func(p study.Plot) bool { return p.Measure == q.Measure }) {
+		if !slices.ContainsFunc(plots[named:], func(p study.Plot) bool { return p.Measure == q.Measure }) {
 			plot := study.Plot{Quantity: q}
 			if kind, x := r.Shape(plot); kind == "lines" && crowded(x) {
 				plot.Log = "x"
@@ -120,6 +144,9 @@ func (r report) settled(q study.Quantity) study.Quantity {
 }
 
 func (r report) estimate(q study.Quantity, c *study.Cell) stats.Estimate {
+	if unbounded(q.Measure, c) > 0 { // the other runs alone would look too good
+		return stats.Of(q.Statistic, nil)
+	}
 	if q.PercentOf == nil {
 		return stats.Of(q.Statistic, c.Values(q.Measure))
 	}
@@ -154,6 +181,12 @@ func (r report) runs() string {
 		}
 		return append(first, rest...)
 	}
+	withTroubles := func(cells []string, troubles ...string) []string {
+		if r.capacity {
+			return append(cells, strings.Join(troubles, " "))
+		}
+		return cells
+	}
 	var heads, choices []string
 	for _, m := range measures {
 		heads = append(heads, strings.TrimSuffix(m.Name+" ("+m.Unit+")", " ()"))
@@ -161,7 +194,8 @@ func (r report) runs() string {
 	for _, d := range drawn {
 		choices = append(choices, d.Name)
 	}
-	return r.csv(arrange("seed", heads, append(choices, "censored", "hash")...), func(c *study.Cell, row csvRow) {
+	heads = withTroubles(arrange("seed", heads, append(choices, "censored", "hash")...), "troubles")
+	return r.csv(heads, func(c *study.Cell, row csvRow) {
 		var values [][]float64
 		for _, m := range measures {
 			values = append(values, c.Values(m.Name))
@@ -179,7 +213,8 @@ func (r report) runs() string {
 			for _, d := range drawn {
 				chosen = append(chosen, plain(study.Printable(run.Drawn.Get(d.Name))))
 			}
-			row(run, arrange(fmt.Sprint(r.From+uint64(i)), cells, append(chosen, strings.Join(censored, " "), run.Hash)...)...)
+			cells = arrange(fmt.Sprint(r.From+uint64(i)), cells, append(chosen, strings.Join(censored, " "), run.Hash)...)
+			row(run, withTroubles(cells, troublesOf(run)...)...)
 		}
 	})
 }

@@ -53,7 +53,9 @@ func (c *chart) svg() string {
 	}
 	title, method := wrap(c.title, style(13), width), wrap(clip(c.method, 900), style(9), width)
 	head := style(13).Height(title) + style(9).Height(method) + line
-	footer, above := c.footer(width), vg.Length(laneHeight*len(c.lanes))
+	footer, above := lines(append([]string{c.cutOff(), c.verdict}, c.cautions...), width), vg.Length(laneHeight*len(c.lanes))
+	alarming := len(footer)
+	footer = append(footer, lines(c.footnotes, width)...)
 	foot := footLine * vg.Length(len(footer))
 	canvas := vgsvg.New(width+2*margin, height+head+above+foot+2*margin)
 	page := draw.New(canvas)
@@ -64,7 +66,7 @@ func (c *chart) svg() string {
 	page.FillText(style(9), vg.Point{X: margin, Y: page.Max.Y - head + line - 3}, method)
 	for i, words := range footer {
 		note := style(9)
-		if c.unsafe {
+		if c.unsafe && i < alarming {
 			note.Color = alarm
 		}
 		page.FillText(note, vg.Point{X: margin, Y: margin + foot - footLine*vg.Length(i+1) - 3}, words)
@@ -76,14 +78,14 @@ func (c *chart) svg() string {
 	return compact.Replace(b.String())
 }
 
-// footer returns the lines below the plot.
-func (c *chart) footer(width vg.Length) (lines []string) {
-	for _, words := range append([]string{c.cutOff(), c.verdict}, c.cautions...) {
+// lines wraps the paragraphs below a plot.
+func lines(paragraphs []string, width vg.Length) (all []string) {
+	for _, words := range paragraphs {
 		if words != "" {
-			lines = append(lines, strings.Split(wrap(words, style(9), width), "\n")...)
+			all = append(all, strings.Split(wrap(words, style(9), width), "\n")...)
 		}
 	}
-	return lines
+	return all
 }
 
 // cutOff names the peaks beyond the y axis, because they lie on its edge.
@@ -134,11 +136,15 @@ func (c *chart) plot() *plot.Plot {
 	var xs, ys []float64
 	for _, curve := range c.curves {
 		for _, at := range curve.points {
-			xs, ys = append(xs, at.x), append(ys, at.Value, at.Low, at.High)
+			if xs, ys = append(xs, at.x), append(ys, at.Value, at.Low, at.High); at.across != nil {
+				xs = append(xs, 0)
+			}
 		}
 	}
 	for _, m := range c.marks {
-		ys = append(ys, m.y)
+		if ys = append(ys, m.y); c.kind == "lines" && c.x.ticks == nil { // x is a measure
+			xs = append(xs, m.x)
+		}
 	}
 	grid := plotter.NewGrid()
 	grid.Vertical.Color, grid.Horizontal.Color = color.Gray{Y: 225}, color.Gray{Y: 225}

@@ -24,7 +24,7 @@ func (r report) text() string {
 	}
 	head = append(head, study.Printable(r.method()))
 	parts := slices.Concat([]string{strings.Join(head, "\n"), r.assumptions()}, r.tables(r.Cells), r.byDrawn(),
-		r.published(), r.verdicts(), r.notes())
+		r.peaks(), r.againstSockets(), r.published(), r.verdicts(), r.notes())
 	return strings.Join(parts, "\n\n") + "\n"
 }
 
@@ -73,18 +73,19 @@ func (r report) tables(cells []*study.Cell) (tables []string) {
 		labels = append(labels, values(c.Label))
 	}
 	rows := labels
+	aligned := func(rows [][]string) string { return align(withVerdicts(r.withTroubles(rows, cells), cells)) }
 	for _, q := range r.columns() {
 		q = r.settled(q)
 		column := []string{r.name(q.Measure), r.describe(q)}
 		for _, c := range cells {
 			column = append(column, r.cellOf(q, c))
 		}
-		if len(rows[0]) > len(r.Dimensions) && width(align(withVerdicts(beside(rows, column), cells))) > pageWidth {
-			tables, rows = append(tables, align(withVerdicts(rows, cells))), labels
+		if len(rows[0]) > len(r.Dimensions) && width(aligned(beside(rows, column))) > pageWidth {
+			tables, rows = append(tables, aligned(rows)), labels
 		}
 		rows = beside(rows, column)
 	}
-	return append(tables, align(withVerdicts(rows, cells)))
+	return append(tables, aligned(rows))
 }
 
 func beside(rows [][]string, column []string) (wider [][]string) {
@@ -118,6 +119,9 @@ func align(rows [][]string) string {
 
 // cellOf also gives the number of runs that have the measure, if that is not all of the runs.
 func (r report) cellOf(q study.Quantity, c *study.Cell) string {
+	if unbounded(q.Measure, c) > 0 {
+		return string(study.Overloaded)
+	}
 	e := r.estimate(q, c)
 	return strings.TrimSpace(cell(e) + " " + basis(e, c))
 }
@@ -160,7 +164,10 @@ func (r report) published() []string {
 				heads = append(heads, head)
 			}
 			e := r.estimate(quantity(f), c)
-			if found[i][head] = strings.TrimSpace(compared(e, f) + " " + basis(e, c)); isUnsafe(c) {
+			if found[i][head] = strings.TrimSpace(compared(e, f) + " " + basis(e, c)); unbounded(f.Measure, c) > 0 {
+				found[i][head] = string(study.Overloaded)
+			}
+			if isUnsafe(c) {
 				found[i][head] += " " + unsafeMark
 			}
 		}
@@ -291,7 +298,7 @@ func Unmeasured(p *study.Plan) (names []string) {
 		names = append(names, q.Measure)
 	}
 	for _, plot := range p.Plots {
-		names = append(names, plot.Measure)
+		names = append(names, plot.Measure, cmp.Or(p.Across(plot), plot.Measure))
 	}
 	for _, f := range p.Published {
 		names = append(names, f.Measure)

@@ -88,7 +88,10 @@ func (r report) violation(c *study.Cell) (summary, detail, command string) {
 	i := slices.IndexFunc(c.Runs, violates)
 	v, seed := c.Runs[i].Violation, r.From+uint64(i)
 	summary = fmt.Sprintf("%s%s: seed %d fails the check '%s'.", cellVerdict(c), r.among([]*study.Cell{c}), seed, v.Property)
-	return study.Printable(summary), study.Printable(v.Detail), study.Printable(r.draw(slices.Index(r.Cells, c)+1, seed))
+	if command = "Draw it: " + r.draw(slices.Index(r.Cells, c)+1, seed); c.InRealTime() {
+		command = "No seed repeats a run on sockets: look for the violation with lab.Test."
+	}
+	return study.Printable(summary), study.Printable(v.Detail), study.Printable(command)
 }
 
 // verdicts is the paragraph below the tables, if there is one.
@@ -100,19 +103,19 @@ func (r report) verdicts() []string {
 	for _, c := range r.Cells {
 		if isUnsafe(c) {
 			summary, detail, command := r.violation(c)
-			text += fmt.Sprintf("\n%s\n  %s\n  Draw it: %s", summary, detail, command)
+			text += fmt.Sprintf("\n%s\n  %s\n  %s", summary, detail, command)
 		}
 	}
 	return []string{text}
 }
 
 // cautions stand below a plot of some cells, because a plot is often seen without its table.
-func (r report) cautions(cells []*study.Cell, q study.Quantity) (lines []string) {
+func (r report) cautions(cells []*study.Cell, q study.Quantity, across string) (lines []string) {
 	const most = 8
 	for _, c := range cells {
 		if isUnsafe(c) {
 			summary, _, command := r.violation(c)
-			lines = append(lines, summary, "Draw it: "+command)
+			lines = append(lines, summary, command)
 		}
 	}
 	var lacking []string
@@ -124,7 +127,7 @@ func (r report) cautions(cells []*study.Cell, q study.Quantity) (lines []string)
 	if lacking != nil {
 		lines = append(lines, study.Printable("Warning: only some runs have "+q.Measure+" "+strings.Join(lacking, ", ")))
 	}
-	if lines = append(lines, r.warnings(cells, q.Measure, q.PercentOf.Get("measure"))...); len(lines) > most {
+	if lines = append(lines, r.warnings(cells, q.Measure, q.PercentOf.Get("measure"), across)...); len(lines) > most {
 		return append(lines[:most], "More violations or warnings stand below the table.")
 	}
 	return lines

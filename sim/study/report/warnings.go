@@ -42,7 +42,7 @@ func tally(cells []*study.Cell, texts func(*study.Result) []string) (all []*rema
 func (r report) warnings(cells []*study.Cell, measures ...string) (lines []string) {
 	texts := func(run *study.Result) (all []string) {
 		for _, m := range r.Of.Measures {
-			if text, ok := run.Caveats[m.Name]; ok && (measures == nil || slices.Contains(measures, m.Name)) {
+			if text, ok := run.Caveats[m.Name]; ok && !slices.Contains(all, text) && (measures == nil || slices.Contains(measures, m.Name)) {
 				all = append(all, text)
 			}
 		}

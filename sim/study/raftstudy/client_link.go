@@ -1,0 +1,66 @@
+package raftstudy
+
+import (
+	"concord/sim/virtual"
+)
+
+// remoteClients tells whether the clients are on machines of their own. Their requests and responses then take time,
+// and the bandwidth of their server. A client's own link has no limit.
+func (s *setup) remoteClients() bool { return s.Load.ClientRoundTrip > 0 }
+
+// carry takes a request to its server, where it waits for the processor.
+func (l *clients) carry(r *request, serve func()) {
+	c, h, size := l.c, r.at, l.c.Load.HeaderBytes
+	if !r.read {
+		size += c.Load.WriteBytes
+	}
+	l.messages, l.bytes = l.messages+1, l.bytes+size
+	arrive := func() {
+		if h.down || h.epoch != r.epoch {
+			return
+		}
+		h.input(func() {
+			h.Charge(c.RequestCost + c.OfBytes(size))
+			serve()
+		})
+		h.finishInput()
+	}
+	if !c.remoteClients() {
+		arrive()
+		return
+	}
+	c.After(c.Load.ClientRoundTrip/2, "request arrives", h.index, func() {
+		c.passClientLink(virtual.Link{From: virtual.NoHost, To: h.index}, size, arrive)
+	})
+}
+
+// reply takes a response with a value of so many bytes to its client. Then it calls arrived, unless that is nil.
+func (h *host) reply(r *request, ok bool, valueBytes int, arrived func()) {
+	c, size := h.c, valueBytes+h.c.Load.HeaderBytes
+	arrive := func() {
+		c.clients.messages, c.clients.bytes = c.clients.messages+1, c.clients.bytes+size
+		if c.respond(r, ok); arrived != nil {
+			arrived()
+		}
+	}
+	h.Charge(c.OfBytes(size))
+	if !c.remoteClients() {
+		h.effect(0, arrive)
+		return
+	}
+	h.effect(0, func() {
+		c.passClientLink(virtual.Link{From: h.index, To: virtual.NoHost}, size, func() {
+			c.After(c.Load.ClientRoundTrip/2, "response", virtual.NoHost, arrive)
+		})
+	})
+}
+
+// passClientLink gives all clients of a server one connection, which takes turns with those of the other servers. It
+// drops nothing, because each real client would have a queue of its own.
+func (c *cluster) passClientLink(l virtual.Link, size int, passed func()) {
+	if c.links == nil {
+		passed()
+		return
+	}
+	c.push(c.connection(lane{Link: l}), frame{size: size, passed: passed})
+}

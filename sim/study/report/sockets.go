@@ -1,0 +1,55 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"concord/sim/study"
+	"concord/sim/study/stats"
+)
+
+const socketsConfirm = "Agreement on sockets confirms the model of queues and batches, and that the protocol works on the " +
+	"real transport. It does not confirm the costs, because the processes sleep for the modelled costs."
+
+// againstSockets compares each cell on sockets with the simulator's prediction.
+func (r report) againstSockets() []string {
+	rows := [][]string{{"", "requests per s", "", "", "latency, ms"}, {"", "simulator", "sockets", "", "simulator", "sockets"}}
+	const agreement = 10 // percent
+	disagrees := false
+	for _, c := range r.Cells {
+		rest := c.Label.Without(study.RunOn)
+		i := slices.IndexFunc(r.Cells, func(other *study.Cell) bool {
+			return !other.InRealTime() && slices.Equal(other.Label.Without(study.RunOn), rest)
+		})
+		if !c.InRealTime() || i < 0 {
+			continue
+		}
+		row := []string{r.label(rest)}
+		for _, measure := range []string{study.Requests, study.RequestLatency} {
+			want, got, off := r.mean(measure, r.Cells[i]), r.mean(measure, c), ""
+			if percent := 100 * (got/want - 1); !math.IsNaN(percent) && !math.IsInf(percent, 0) {
+				off = fmt.Sprintf("%+.1f %%", percent)
+				disagrees = disagrees || measure == study.Requests && math.Abs(percent) > agreement
+			}
+			row = append(row, r.valueOf(measure, r.Cells[i]), r.valueOf(measure, c), off)
+		}
+		rows = append(rows, row)
+	}
+	if len(rows) == 2 {
+		return nil
+	}
+	found := fmt.Sprintf("All throughputs agree within %d %%.", agreement)
+	if disagrees {
+		found = fmt.Sprintf("Warning: a throughput differs by more than %d %%. A busy machine causes that too, so end other "+
+			"programs, or raise time-scale.", agreement)
+	}
+	return []string{"Sockets against the simulator:\n" + align(rows) + "\n" + item(found) + "\n" + item(socketsConfirm)}
+}
+
+func (r report) valueOf(measure string, c *study.Cell) string {
+	if unbounded(measure, c) > 0 {
+		return string(study.Overloaded)
+	}
+	return short(stats.Of("mean", c.Values(measure)).Value)
+}
