@@ -78,10 +78,31 @@ func TestOwnProtocolInAStudy(t *testing.T) {
 	require.Contains(t, m.run(regexp.MustCompile(`go run .* -draw=\S+`).FindString(table)), "-violation-1-1.html")
 }
 
+// The page's last section, from an empty folder to the plot, and then on sockets.
+func TestLatencyAgainstThroughput(t *testing.T) {
+	needOtherModules(t)
+	m, page := newModule(t), read(t, "../docs/protocols.md")
+	code, commands := blocks(page, "go"), blocks(page, "sh")
+	m.write("main.go", code[1])
+	m.write("main_test.go", code[2])
+	require.Contains(t, m.run(commands[2]), "PASS")
+
+	table := m.run(commands[3])
+	require.Regexp(t, `protocol=star .* processor of the primary a, \d+ %`, table)
+	require.Regexp(t, `Verdict: no violation .* checked for linearizability`, table)
+	require.NotContains(t, table, "Warning")
+	require.Regexp(t, `(?s)requests \(mean, per s\).*>[^<]*raft<.*>[^<]*star<`, read(t, m.dir+"/curve/latency-throughput.svg"))
+
+	table = m.run(commands[4])
+	require.Contains(t, table, "Sockets against the simulator")
+	require.Contains(t, table, "Verdict: no violation in 6 runs (6 checked for linearizability)")
+	require.Regexp(t, `(?s)run-on=simulator<.*run-on=sockets<`, read(t, m.dir+"/real/latency-throughput.svg"))
+}
+
 func TestExamplesAreShort(t *testing.T) {
 	t.Parallel()
 	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199,
-		"jobs": 399} {
+		"jobs": 399, "craq": 199, "pigpaxos": 199, "chain": 249} {
 		files, err := os.ReadDir(example)
 		require.NoError(t, err)
 		lines := 0
