@@ -35,7 +35,7 @@ type Config struct {
 // resend is the time after which the first node repeats a state that is not acknowledged.
 const resend = 500 * time.Millisecond
 
-// state is what a node saves. A message has a whole state, so a later message makes up for a lost one.
+// state is what a node saves. A message has a whole state, so a later message makes up for a lost message.
 type state struct {
 	Type    string `json:",omitempty"`
 	Version int    // counts the writes

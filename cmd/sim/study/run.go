@@ -146,7 +146,7 @@ func announce(plan *study.Plan, parallel int) {
 	}
 }
 
-// progress takes its estimate from the share of the work that is done, so that a study of a few long runs has one too.
+// progress takes its estimate from the share of the work that is done, so that it also works for a few long runs.
 func progress(done, total int, share float64, took time.Duration) string {
 	text := fmt.Sprintf("%d of %d runs after %v", done, total, took.Round(time.Second))
 	if share > 1e-6 {
