@@ -56,7 +56,7 @@ func (p *Plan) Run(ctx context.Context, parallel int, progress func(done int)) e
 	return nil
 }
 
-// InRealTime tells whether the cell's runs are those of real processes.
+// InRealTime tells whether the cell's runs use real processes.
 func (c *Cell) InRealTime() bool {
 	r, ok := c.Setup.(Real)
 	return ok && r.InRealTime()

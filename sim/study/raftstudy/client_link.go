@@ -55,8 +55,8 @@ func (h *host) reply(r *request, ok bool, valueBytes int, arrived func()) {
 	})
 }
 
-// passClientLink gives all clients of a server one connection, which takes turns with those of the other servers. It
-// drops nothing, because each real client would have a queue of its own.
+// passClientLink gives all clients of a server one connection, which takes turns with the connections to the other
+// servers. It drops nothing, because each real client would have a queue of its own.
 func (c *cluster) passClientLink(l virtual.Link, size int, passed func()) {
 	if c.links == nil {
 		passed()

@@ -10,8 +10,8 @@ import (
 	"concord/sim/trace"
 )
 
-// sockets runs a cluster's timeline in real time, beside a process for each host. The clients, the history and the
-// measures are those of a simulated run.
+// sockets runs a cluster's timeline in real time, beside a process for each host. It shares the clients, the history
+// and the measures with a simulated run.
 type sockets struct {
 	c       *cluster
 	nodes   []*socketNode

@@ -25,7 +25,7 @@ type Config struct {
 	Timeouts protocol.Timeouts
 	Groups   int
 
-	// Names are those of all nodes, and Index is this node's place among them.
+	// Names has the name of each node, and Index is this node's place among them.
 	Names []string
 	Index int
 	Seed  uint64
@@ -42,7 +42,7 @@ type Config struct {
 
 // Order is a message to a node. The first order has Addresses, and each later order has a Scale or a Request.
 type Order struct {
-	// Addresses are those of all nodes, in the order of their names.
+	// Addresses has the address of each node, in the order of their names.
 	Addresses []string
 	// Scale ends the start, during which nothing is modelled. From then on, each modelled time takes so many times as long.
 	Scale float64
