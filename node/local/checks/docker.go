@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"concord/catalog"
 	"concord/internal/subprocess"
@@ -26,7 +28,14 @@ type dockerProbe struct {
 	base   string
 	err    error  // why the engine cannot be asked
 	prefix string // of all paths, by the engine's version
+
+	// The engine cannot kill a command. So while the last command hangs, the next waits for a pause that doubles.
+	hung          string // the path of that command, or ""
+	pause, paused int    // in runs
 }
+
+// maxPause bounds the time for which a hung command keeps its check from trying again.
+const maxPause = 5 * time.Minute
 
 // newestAPI is the minor number of the newest version 1 of the engine's API that we know.
 const newestAPI = 51
@@ -83,7 +92,8 @@ func (p *dockerProbe) run(ctx context.Context) (status, output string) {
 // execState is the engine's answer about a program that it runs in a container.
 type execState struct {
 	ID       string `json:"Id"`
-	ExitCode int
+	Running  bool
+	ExitCode *int
 }
 
 func (p *dockerProbe) exec(ctx context.Context) (status, output string, err error) {
@@ -92,6 +102,9 @@ func (p *dockerProbe) exec(ctx context.Context) (status, output string, err erro
 	}
 	if p.prefix, err = p.version(ctx); err != nil { // another engine may have started since the last check
 		return "", "", err
+	}
+	if p.pauses(ctx) {
+		return "", "", errors.New("the check's last command still runs in the container: end it, and give it its own timeout")
 	}
 	var made execState
 	request := map[string]any{"AttachStdout": true, "AttachStderr": true, "Cmd": p.def.Args}
@@ -102,17 +115,57 @@ func (p *dockerProbe) exec(ctx context.Context) (status, output string, err erro
 	out := subprocess.Tail{Max: p.def.OutputMaxSize}
 	at := "/exec/" + url.PathEscape(made.ID)
 	err = p.call(ctx, http.MethodPost, at+"/start", map[string]any{"Detach": false, "Tty": false}, &out)
-	if ctx.Err() != nil {
+	code := 0
+	if err == nil {
+		code, err = p.awaitExit(ctx, at)
+	}
+	if err != nil && ctx.Err() != nil {
+		p.noteHang(at)
 		return catalog.HealthCritical, timedOut(p.def, &out), nil
 	}
-	if err != nil {
+	if p.hung = ""; err != nil {
 		return "", "", err
 	}
-	var ended execState
-	if err := p.call(ctx, http.MethodGet, at+"/json", nil, &ended); err != nil {
-		return "", "", err
+	return exitStatus(code), captured(&out), nil
+}
+
+// awaitExit returns a command's exit code. The engine may end the output while the command still runs.
+func (p *dockerProbe) awaitExit(ctx context.Context, at string) (int, error) {
+	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+		var state execState
+		switch err := p.call(ctx, http.MethodGet, at+"/json", nil, &state); {
+		case err != nil:
+			return 0, err
+		case !state.Running && state.ExitCode != nil:
+			return *state.ExitCode, nil
+		}
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-time.After(wait):
+		}
 	}
-	return exitStatus(ended.ExitCode), captured(&out), nil
+}
+
+// noteHang plans the pause. A single command that hangs causes none.
+func (p *dockerProbe) noteHang(at string) {
+	if p.hung == "" {
+		p.pause = 0
+	} else {
+		p.pause = min(max(1, 2*p.pause), max(0, int(maxPause/max(p.def.Interval, time.Second))-1))
+	}
+	p.hung, p.paused = at, 0
+}
+
+// pauses tells whether this run starts no command. If the engine knows of no hung command, the pauses start over.
+func (p *dockerProbe) pauses(ctx context.Context) bool {
+	var last execState
+	if p.hung == "" || p.call(ctx, http.MethodGet, p.hung+"/json", nil, &last) != nil || !last.Running {
+		p.hung = ""
+		return false
+	}
+	p.paused++
+	return p.paused <= p.pause
 }
 
 // call asks the engine. The answer is JSON, or the output of a program if it goes to a Tail.

@@ -3,6 +3,8 @@ package checks
 import (
 	"context"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/coreos/go-systemd/v22/dbus"
@@ -17,9 +19,13 @@ type osServiceProbe struct {
 	state func(ctx context.Context, unit string) (string, error)
 }
 
+// unitTypes are the suffixes of systemd's units. As for systemctl, each other name is that of a service.
+var unitTypes = []string{".service", ".socket", ".target", ".device", ".mount", ".automount", ".swap", ".timer", ".path", ".slice",
+	".scope"}
+
 func newOSService(def *local.CheckDefinition, cfg *Config) probe {
 	unit := def.OSService
-	if !strings.Contains(unit, ".") {
+	if !slices.Contains(unitTypes, path.Ext(unit)) {
 		unit += ".service"
 	}
 	return &osServiceProbe{unit, cfg.UnitState}
@@ -40,7 +46,7 @@ func (p *osServiceProbe) run(ctx context.Context) (status, output string) {
 	return status, fmt.Sprintf("Service %s is %s", p.unit, state)
 }
 
-// systemdState asks systemd for the ActiveState of a unit.
+// systemdState asks systemd for the state of a unit.
 func systemdState(ctx context.Context, unit string) (string, error) {
 	conn, err := dbus.NewSystemConnectionContext(ctx)
 	if err != nil {
@@ -54,5 +60,13 @@ func systemdState(ctx context.Context, unit string) (string, error) {
 	if len(units) == 0 || units[0].LoadState == "not-found" {
 		return "", fmt.Errorf("systemd knows no unit %s", unit)
 	}
-	return units[0].ActiveState, nil
+	return stateOf(units[0]), nil
+}
+
+// stateOf tells a unit that waits for its restart after a crash from a unit that starts. systemd calls both activating.
+func stateOf(unit dbus.UnitStatus) string {
+	if strings.HasPrefix(unit.SubState, "auto-restart") {
+		return unit.ActiveState + " (" + unit.SubState + ")"
+	}
+	return unit.ActiveState
 }

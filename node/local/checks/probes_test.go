@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/dbus"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -31,10 +33,13 @@ func sh(script string) []string { return []string{"sh", "-c", script} }
 
 // engine speaks the part of the Docker engine's API that runs programs in containers.
 type engine struct {
-	output  string
-	exit    int
-	hangs   atomic.Bool
-	version string // of its API; it takes no path without one. Empty: it is so old that it has none
+	output string
+	exit   int
+	hangs  atomic.Bool
+	// So many further questions find the command running, although its output has ended. While it hangs, all do.
+	runsOn, starts atomic.Int32
+	begun          atomic.Pointer[context.CancelFunc] // if not nil, it follows the start of each command
+	version        string                             // of its API; it takes no path without one. Empty: it is so old that it has none
 }
 
 func (e *engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -61,6 +66,7 @@ func (e *engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusCreated)
 		_, _ = fmt.Fprint(w, `{"Id":"e1"}`)
 	case "POST /exec/e1/start":
+		e.starts.Add(1)
 		for _, piece := range strings.SplitAfter(e.output, " ") {
 			head := make([]byte, 8)
 			head[0] = 1
@@ -68,10 +74,17 @@ func (e *engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			_, _ = w.Write(append(head, piece...))
 		}
 		_ = http.NewResponseController(w).Flush()
+		if begun := e.begun.Load(); begun != nil {
+			(*begun)()
+		}
 		if e.hangs.Load() {
 			<-r.Context().Done()
 		}
 	case "GET /exec/e1/json":
+		if e.hangs.Load() || e.runsOn.Add(-1) >= 0 {
+			_, _ = fmt.Fprint(w, `{"Running":true,"ExitCode":null}`)
+			return
+		}
 		_ = json.NewEncoder(w).Encode(map[string]any{"ExitCode": e.exit})
 	default:
 		http.Error(w, `{"message":"No such container: none"}`, http.StatusNotFound)
@@ -122,9 +135,46 @@ func TestDockerHangs(t *testing.T) {
 	require.Equal(t, "passing", status, output)
 }
 
+func TestDockerNeedsAnExitCode(t *testing.T) {
+	t.Parallel()
+	def := check{DockerContainerID: "box", Args: []string{"check", "me"}, OutputMaxSize: 100, Timeout: time.Minute}
+	e := &engine{exit: 1}
+	e.runsOn.Store(2)
+	require.Equal(t, "warning", runWith(t, e.listen(t), def).status, "the exit code may follow the end of the output")
+
+	e, def.Timeout = &engine{}, 200*time.Millisecond
+	e.runsOn.Store(math.MaxInt32)
+	require.Equal(t, "critical", runWith(t, e.listen(t), def).status)
+}
+
+func TestDockerPausesWhileItsCommandsHang(t *testing.T) {
+	t.Parallel()
+	e := &engine{}
+	e.hangs.Store(true)
+	cfg := e.listen(t)
+	p := newDocker(&check{DockerContainerID: "box", Args: []string{"check", "me"}, OutputMaxSize: 100, Interval: time.Minute}, &cfg)
+	var startedAt []int
+	for run := range 23 {
+		ctx, cancel := context.WithCancel(t.Context())
+		e.begun.Store(&cancel) // the timeout
+		status, _ := p.run(ctx)
+		require.Equal(t, "critical", status)
+		if cancel(); int(e.starts.Load()) > len(startedAt) {
+			startedAt = append(startedAt, run)
+		}
+	}
+	require.Equal(t, []int{0, 1, 3, 6, 11, 16, 21}, startedAt, "the pause doubles up to five minutes")
+
+	e.hangs.Store(false)
+	e.begun.Store(nil)
+	status, output := p.run(t.Context())
+	require.Equal(t, "passing", status, "the pause ends with the command: %s", output)
+}
+
 func TestOSService(t *testing.T) {
 	t.Parallel()
-	units := map[string]string{"cron.service": "active", "db.service": "activating", "old.socket": "failed"}
+	units := map[string]string{"cron.service": "active", "db.service": "activating", "old.socket": "failed",
+		"php8.2-fpm.service": "active", "loop.service": "activating (auto-restart)"}
 	cfg := Config{UnitState: func(_ context.Context, unit string) (string, error) {
 		if units[unit] == "" {
 			return "", errors.New("no unit " + unit)
@@ -135,9 +185,19 @@ func TestOSService(t *testing.T) {
 		"cron":       {"c", "passing", "Service cron.service is active"},
 		"db":         {"c", "warning", "Service db.service is activating"},
 		"old.socket": {"c", "critical", "Service old.socket is failed"},
+		"php8.2-fpm": {"c", "passing", "Service php8.2-fpm.service is active"},
+		"loop":       {"c", "critical", "Service loop.service is activating (auto-restart)"},
 		"none":       {"c", "critical", "no unit none.service"},
 	} {
 		require.Equal(t, want, runWith(t, cfg, check{OSService: name}))
+	}
+}
+
+func TestStateOfAUnitThatWaitsForItsRestart(t *testing.T) {
+	t.Parallel()
+	for sub, want := range map[string]string{"start": "activating", "start-pre": "activating",
+		"auto-restart": "activating (auto-restart)", "auto-restart-queued": "activating (auto-restart-queued)"} {
+		require.Equal(t, want, stateOf(dbus.UnitStatus{ActiveState: "activating", SubState: sub}))
 	}
 }
 
