@@ -187,7 +187,27 @@ func localStats(s *local.State) map[string]string {
 	stats := map[string]string{"check_monitors": "0", "check_ttls": strconv.Itoa(ttls),
 		"checks": strconv.Itoa(len(checks)), "services": strconv.Itoa(len(s.Services()))}
 	maps.Copy(stats, denialStats(s.Denials()))
+	if taken := s.TakenChecks(); taken != nil {
+		stats["checks_taken"] = describeTaken(taken)
+	}
 	return stats
+}
+
+// describeTaken tells the doctor which services have lost their last check. The log has all.
+func describeTaken(taken []local.TakenCheck) string {
+	const most = 5
+	var parts []string
+	for _, t := range taken[:min(len(taken), most)] {
+		to := "the node"
+		if t.To != "" {
+			to = fmt.Sprintf("%.100q", t.To)
+		}
+		parts = append(parts, fmt.Sprintf("%.100q has lost the check %.100q to %s", t.From, t.Check, to))
+	}
+	if len(taken) > most {
+		parts = append(parts, fmt.Sprintf("and %d more", len(taken)-most))
+	}
+	return strings.Join(parts, ", ")
 }
 
 func serfStats(members int, s gossip.Stats, encrypted bool) map[string]string {

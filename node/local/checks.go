@@ -100,6 +100,7 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	c, before := l.checks[id], l.predecessorOf(id)
 	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig))
 	if c != nil {
+		l.noteTaken(c, record.ServiceID)
 		l.moveTo(c, record.ServiceID)
 	}
 	switch {
@@ -248,6 +249,7 @@ func (l *State) UpdateCheck(now time.Duration, id, status, output string) error 
 	case !c.def.runs():
 		return invalid("CheckID %q cannot be updated: the agent derives its status", id)
 	}
+	c.recovering = status != catalog.HealthCritical
 	if status, ok := c.count(status); ok {
 		l.setStatus(c, status, cut(output, c.def.OutputMaxSize+maxPreamble))
 	}
@@ -347,7 +349,7 @@ func (l *State) settleOutput(c *check) {
 
 // noteCritical remembers since when a check is critical, for reap.
 func (l *State) noteCritical(c *check, status string) {
-	if status != catalog.HealthCritical {
+	if c.recovering = false; status != catalog.HealthCritical {
 		c.critical = false
 		return
 	}
@@ -368,7 +370,8 @@ func (c *check) reapable() bool {
 	return c.critical && !c.deleted && c.record.ServiceID != "" && c.def.DeregisterCriticalServiceAfter > 0
 }
 
-// reap removes the services of checks that were critical for DeregisterCriticalServiceAfter.
+// reap removes the services of checks that were critical for DeregisterCriticalServiceAfter. A check whose last probe
+// has passed only waits for success_before_passing, so its service stays.
 func (l *State) reap() {
 	again := false
 	for _, id := range sortedKeys(l.checks) {
@@ -376,7 +379,7 @@ func (l *State) reap() {
 		if c == nil || !c.reapable() {
 			continue
 		}
-		if l.now-c.criticalSince <= c.def.DeregisterCriticalServiceAfter {
+		if c.recovering || l.now-c.criticalSince <= c.def.DeregisterCriticalServiceAfter {
 			again = true
 			continue
 		}

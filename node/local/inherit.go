@@ -14,7 +14,7 @@ import (
 //	status and output         kept            kept
 //	results in a row          kept, unless the probe or its thresholds have changed
 //	TTL                       starts again    starts again
-//	period of deregistration  starts again    goes on, unless the check moves to another service
+//	period of deregistration  starts again    goes on, unless the probe has changed or the check moves to another service
 //
 // Anti-entropy changes none of them.
 
@@ -26,6 +26,7 @@ type progress struct {
 	successes, failures int // results in a row; at first as many as it takes
 	critical            bool
 	criticalSince       time.Duration // when the period of deregistration begins
+	recovering          bool          // it is critical, but its last probe has passed
 }
 
 // predecessor is a check as it was before a new definition.
@@ -58,18 +59,19 @@ func (l *State) rememberChecks() (forget func()) {
 // inherit gives a check with a new definition the state of its predecessor, if it has one.
 func (l *State) inherit(c *check, p *predecessor) {
 	inherits := p != nil && p.def.ID == c.def.ID
+	sameProbe := inherits && reflect.DeepEqual(p.def.essence(), c.def.essence())
 	if inherits {
 		c.record.Status, c.record.Output, c.record.ExposedPort = p.record.Status, p.record.Output, p.record.ExposedPort
 		c.progress = p.progress
 		if due := (timerKey{timerFirstResult, c.timers()}); p.firstResultDue < l.timers.at(due) {
 			l.timers.set(due, p.firstResultDue)
 		}
-		if p.group() != c.group() {
+		if p.group() != c.group() || !sameProbe {
 			l.restartPeriod(c)
 		}
 		l.scheduleReap(c)
 	}
-	if !inherits || !reflect.DeepEqual(p.def.essence(), c.def.essence()) {
+	if !sameProbe {
 		// The first result counts at once, however many later ones take.
 		c.successes, c.failures = c.def.SuccessBeforePassing, c.def.FailuresBeforeCritical
 	}

@@ -91,3 +91,50 @@ func TestLastDefinitionInTheFilesGivesTheInitialStatus(t *testing.T) {
 		ServiceDefinition{Name: "z", Checks: []CheckDefinition{{ID: "c", TTL: time.Hour}}})
 	require.Equal(t, "critical: ", x.status("c"))
 }
+
+func TestACheckWhoseLastProbePassedRemovesNoService(t *testing.T) {
+	t.Parallel()
+	check := CheckDefinition{ID: "c", TCP: "x:1", Interval: 30 * time.Second, SuccessBeforePassing: 50,
+		DeregisterCriticalServiceAfter: time.Minute}
+	expires := check
+	expires.TCP, expires.Interval, expires.SuccessBeforePassing, expires.TTL = "", 0, 0, time.Second
+	for name, fail := range map[string]func(*installation){
+		"a probe": func(x *installation) { x.do(x.local.UpdateCheck(x.now, "c", catalog.HealthCritical, "")) },
+		"a TTL":   func(x *installation) { x.do(x.local.AddService(x.now, webService(expires))) },
+	} {
+		for _, success := range []string{catalog.HealthPassing, catalog.HealthWarning} {
+			x := install(t, webService(check))
+			x.do(x.local.UpdateCheck(0, "c", catalog.HealthCritical, ""))
+			for range 10 {
+				x.advance(check.Interval)
+				x.do(x.local.UpdateCheck(x.now, "c", success, ""))
+			}
+			require.Equal(t, "critical: ", x.status("c"), "the count is not reached")
+			fail(x)
+			x.advance(2 * time.Minute)
+			require.Empty(t, x.local.Services(), name)
+		}
+	}
+}
+
+func TestAChangedProbeRestartsThePeriodOfDeregistration(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		edit     func(*CheckDefinition)
+		restarts bool
+	}{
+		"another port": {func(d *CheckDefinition) { d.TCP = "x:2" }, true},
+		"other notes":  {func(d *CheckDefinition) { d.Notes = "new" }, false},
+	} {
+		x := install(t, webService(CheckDefinition{ID: "c", TCP: "x:1", Interval: time.Second,
+			DeregisterCriticalServiceAfter: 10 * time.Minute}))
+		x.do(x.local.UpdateCheck(0, "c", catalog.HealthCritical, ""))
+		x.advance(9 * time.Minute)
+		c.edit(&x.services[0].Checks[0])
+		x.reload()
+		x.advance(9 * time.Minute)
+		require.Equal(t, c.restarts, x.local.hasService("web"), name)
+		x.advance(2 * time.Minute)
+		require.Empty(t, x.local.Services(), name)
+	}
+}

@@ -47,12 +47,14 @@ type State struct {
 	reviving     bool // checks that are added now were registered earlier, and start as critical
 	sync         syncer
 
-	exposing map[key]exposing // by the proxies that do it
-	told     map[key]struct{} // the proxies for which a configuration entry says it
-	exposed  map[key]exposure // by the checks that run through proxies
-	reserved map[key]int      // the ports of checks that did so before the start, and do not yet again
-	portless []string         // the sidecars for which the configuration names no port, in its order
-	ports    AssignedPorts    // as on disk
+	exposing    map[key]exposing // by the proxies that do it
+	told        map[key]struct{} // the proxies for which a configuration entry says it
+	exposed     map[key]exposure // by the checks that run through proxies
+	reserved    map[key]int      // the ports of checks that did so before the start, and do not yet again
+	portless    []string         // the sidecars for which the configuration names no port, in its order
+	overridable []string         // the IDs of the configuration's services with EnableTagOverride
+	tagsChanged bool             // the tags of their definitions may differ from those on the disk
+	ports       AssignedPorts    // as on disk
 
 	running      map[key]CheckDefinition // what the driver runs
 	runnersDirty map[key]struct{}
@@ -85,6 +87,8 @@ type service struct {
 	stranded   bool // since the last full sync the log has said that it cannot be withdrawn
 	contested  bool // another service has had its ID in another case
 	retagged   bool // its definition has new tags, which replace those in the catalog in spite of EnableTagOverride
+
+	lostCheck TakenCheck // the last check that another owner has taken since the service was defined
 
 	attempts          // to register it
 	removal  attempts // to deregister or withdraw it
@@ -189,7 +193,7 @@ func (l *State) settle() {
 	if l.aliasesStale {
 		l.expose()
 	}
-	if l.out.ServicesChanged || l.claimsChanged || !l.activeRivals().equal(l.ports.Active) {
+	if l.out.ServicesChanged || l.claimsChanged || l.tagsChanged || !l.activeRivals().equal(l.ports.Active) {
 		l.savePorts()
 	}
 	l.refreshAliases()

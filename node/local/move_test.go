@@ -2,6 +2,7 @@ package local
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -164,4 +165,30 @@ func TestDenialThatOutlastsTheEvictionIsReported(t *testing.T) {
 	g.advance(3 * time.Minute)
 	require.Len(t, g.denials(), 1)
 	require.Len(t, g.read(&catalog.NodeChecksQuery{Node: "n1"}).Value, 1)
+}
+
+func TestACheckThatIsTakenFromAnotherServiceIsWarnedOf(t *testing.T) {
+	t.Parallel()
+	alive := []CheckDefinition{{ID: "alive", Name: "alive", TTL: time.Hour}}
+	taken := func(x *installation) (all [][]any) {
+		for _, l := range x.logs {
+			if strings.HasPrefix(l.Message, "Check was taken") {
+				all = append(all, l.Args)
+			}
+		}
+		return all
+	}
+	x := install(t, ServiceDefinition{Name: "old", Checks: alive})
+	x.services[0].Name = "a"
+	x.reload()
+	x.reload()
+	require.Empty(t, taken(x), "a service that is gone has lost nothing")
+
+	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "b", Checks: alive}))
+	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "b", Checks: alive}))
+	require.Equal(t, [][]any{{"check", "alive", "from_service", "a", "to_service", "b"}}, taken(x))
+	require.Equal(t, []TakenCheck{{"alive", "a", "b"}}, x.local.TakenChecks())
+
+	x.do(x.local.AddCheck(x.now, CheckDefinition{Name: "own", ServiceID: "a", TTL: time.Hour}))
+	require.Empty(t, x.local.TakenChecks(), "the service has a check again")
 }

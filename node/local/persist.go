@@ -189,6 +189,7 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 	l.promote()
 	l.reviving = false
 	l.ports = p.Ports
+	l.noticeEditedTags(p.Ports.Tags)
 	l.restoreClaims(p.Ports.Denied)
 	l.restoreSidecarPorts(&p)
 	l.restoreExposedPorts(p.Ports.Exposed)

@@ -20,10 +20,13 @@ type AssignedPorts struct {
 	Active ActiveRivals `json:"active,omitzero"`
 	// Denied is here because no saved definition has it either.
 	Denied DeniedClaims `json:"denied,omitzero"`
+	// Tags are those of the configuration's services with EnableTagOverride, by their IDs, as their files last defined them.
+	Tags map[string][]string `json:"tags,omitempty"`
 }
 
 func (p *AssignedPorts) empty() bool {
-	return len(p.Sidecars)+len(p.Exposed)+len(p.Active.Services)+len(p.Active.Checks) == 0 && p.Denied.equal(DeniedClaims{})
+	return len(p.Sidecars)+len(p.Exposed)+len(p.Active.Services)+len(p.Active.Checks)+len(p.Tags) == 0 &&
+		p.Denied.equal(DeniedClaims{})
 }
 
 // portsID is the ID of the only record of the kind PersistPorts.
@@ -106,7 +109,8 @@ func (l *State) portForSidecar(s *ServiceDefinition, earlier, later []ServiceDef
 // savePorts has the assigned ports saved if they have changed.
 func (l *State) savePorts() {
 	p := AssignedPorts{Sidecars: map[string]int{}, Exposed: map[string]int{}, Active: l.activeRivals(),
-		Denied: l.ports.Denied}
+		Denied: l.ports.Denied, Tags: l.definedTags()}
+	l.tagsChanged = false
 	if l.claimsChanged {
 		p.Denied, l.claimsChanged = l.claims.denied(), false
 	}
@@ -130,7 +134,8 @@ func (l *State) savePorts() {
 		p.Exposed[string(id)] = e.port
 	}
 	if old := l.ports; !maps.Equal(p.Sidecars, old.Sidecars) || !maps.Equal(p.Exposed, old.Exposed) ||
-		!slices.Equal(p.Shared, old.Shared) || !p.Active.equal(old.Active) || !p.Denied.equal(old.Denied) {
+		!slices.Equal(p.Shared, old.Shared) || !p.Active.equal(old.Active) || !p.Denied.equal(old.Denied) ||
+		!maps.EqualFunc(p.Tags, old.Tags, slices.Equal) {
 		l.ports = p
 		l.persist(persistKey{PersistPorts, portsID})
 	}

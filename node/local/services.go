@@ -144,7 +144,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		l.doubtNodeHealth()
 	}
 	s.record, s.def, s.fromConfig, s.deleted = record, def, fromConfig, false
-	s.denied, s.removal = nil, attempts{}
+	s.denied, s.removal, s.lostCheck = nil, attempts{}, TakenCheck{}
 	l.enqueue(group{groupService, id})
 	l.noteExposing(id)
 	l.dropOtherChecks(id, checks, k)
@@ -250,7 +250,12 @@ func (l *State) LoadConfigServices(now time.Duration, services []ServiceDefiniti
 		return err
 	}
 	l.replaceConfigured(all, checks)
-	l.configured, l.portless = checks, nil
+	l.configured, l.portless, l.overridable, l.tagsChanged = checks, nil, nil, true
+	for _, def := range all {
+		if def.EnableTagOverride {
+			l.overridable = append(l.overridable, def.ID)
+		}
+	}
 	for _, def := range prepared {
 		// Another definition may have the sidecar's ID.
 		if s, _ := l.Service(def.SidecarID()); def.Sidecar != nil && def.Sidecar.needsPort() && s.Definition.SidecarOf != "" {

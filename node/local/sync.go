@@ -362,7 +362,8 @@ func (l *State) registered(f *flight) {
 		s := l.services[f.group.id]
 		s.inSync, s.absent = !s.deleted && sameService(s.public(), f.service), false
 		if s.inSync {
-			s.published, s.caller, s.retagged = true, "", false
+			s.published, s.caller = true, ""
+			l.endRetagging(s)
 		}
 		own, _ := l.serviceToken(s)
 		s.accepted(f.token, own)

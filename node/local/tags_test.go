@@ -15,7 +15,8 @@ func TestOverriddenTagsLastOnlyInTheCatalog(t *testing.T) {
 		w.serve()
 		w.oracle.services["db"].Tags = []string{"primary"}
 		w.fullSync()
-		require.Empty(t, w.disk)
+		require.Equal(t, map[string][]string{"db": {"replica"}}, w.persisted().Ports.Tags)
+		require.Empty(t, w.persisted().Services)
 		if left {
 			w.oracle = newOracle()
 		}
@@ -38,4 +39,36 @@ func TestFullSyncDoesNotUndoNewTagsOfTheDefinition(t *testing.T) {
 	w.oracle.services["db"].Tags = nil
 	w.fullSync()
 	require.Empty(t, w.oracle.services["db"].Tags, "others may change them again")
+}
+
+func TestAStartNoticesEditedTags(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		event func(*installation)
+		want  string
+	}{
+		"no edit": {func(*installation) {}, "primary"},
+		"an edit": {func(x *installation) { x.services[0].Tags = []string{"v2"} }, "v2"},
+		"an edit, and a crash before the sync": {func(x *installation) {
+			x.services[0].Tags = []string{"v2"}
+			x.load()
+			x.drain()
+			x.ops = nil // the registration never arrives
+		}, "v2"},
+		"an edit at the upgrade, without a record": {func(x *installation) {
+			x.services[0].Tags = []string{"v2"}
+			clear(x.disk)
+		}, "primary"},
+	} {
+		x := install(t, ServiceDefinition{Name: "db", Tags: []string{"v1"}, EnableTagOverride: true})
+		x.oracle.services["db"].Tags = []string{"primary"}
+		x.fullSync()
+		c.event(x)
+		x.restart()
+		require.Equal(t, []string{c.want}, x.oracle.services["db"].Tags, name)
+
+		x.oracle.services["db"].Tags = []string{"again"}
+		x.restart()
+		require.Equal(t, []string{"again"}, x.oracle.services["db"].Tags, "%s: an edit counts once", name)
+	}
 }

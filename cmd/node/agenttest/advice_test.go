@@ -65,6 +65,8 @@ var otherTopics = map[string]string{
 
 	"DNS, whose remedy acl_hidden_test.go follows": "dns-token-denied",
 
+	"checks, whose remedy check_taken_test.go follows": "check-taken",
+
 	"the proxies": "proxy-rejects",
 	"the history": "history-short history-pattern history-off",
 }

@@ -295,6 +295,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_agent":"its node (ACL not found)"},`),
 		"service-token-denied": one("a cannot use the check token to sync the check disk.", "/v1/agent/self",
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_check":"the check disk"},`),
+		"check-taken": one("At a, a service counts as healthy without any check: web has lost it.", self,
+			`"Stats":{`, `"Stats":{"agent":{"checks_taken":"web has lost it"},`),
 		"dns-token-denied": one("DNS at a finds no service: it uses the dns token, which may read no node.", "/v1/agent/self",
 			`"Stats":{`, `"Stats":{"agent":{"dns_token":"the dns token, which may read no node"},`),
 		"token-weak": one("a denies this token access to /v1/agent/members, so the diagnosis is incomplete.",

@@ -286,6 +286,7 @@ var rules = []rule{
 			"move its data directory aside first." + invitation},
 	{"token-weak", Warning, "The token lacks permissions that the doctor needs.", each(denied), nil,
 		"Pass a token with operator:read, agent:read, node:read, service:read and keyring:read in -token."},
+	takenCheckRule,
 	refusedWritesRule,
 	keysFullRule,
 	serviceTokenRule,

@@ -19,7 +19,7 @@ const verdicts = "/v1/internal/ui/health"
 // aboutServices are the findings that WithoutServices leaves out.
 var aboutServices = []string{"service-down", "service-unknown", "service-degraded", "service-flapping", "service-lost",
 	"maintenance", "services-unchecked", "service-token-denied", "agents-denied", "export-incomplete",
-	"proxy-rejects", "peer-routes-ignored", "gateway-certificate-ends", "dns-token-denied"}
+	"proxy-rejects", "peer-routes-ignored", "gateway-certificate-ends", "dns-token-denied", "check-taken"}
 
 // services has the verdict on each datacenter of the agents that were asked.
 type services struct {
