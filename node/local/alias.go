@@ -49,20 +49,41 @@ func (l *State) refreshAliases() {
 }
 
 func (l *State) followLocal(c *check) (status, output string) {
-	var followed []*catalog.HealthCheck
+	var records []*catalog.HealthCheck
+	for _, other := range l.followedBy(c) {
+		records = append(records, &other.record)
+	}
+	return follow(&c.def, l.cfg.Node, records, l.service(keyOf(c.def.AliasService)) != nil)
+}
+
+// maxAliasDepth bounds the work of recovers, also in a circle.
+const maxAliasDepth = 3
+
+// recovers tells whether a critical check's last probe has passed. A local alias has the probes of the critical checks that it
+// follows, through at most so many aliases. An alias of another node sees only statuses.
+func (l *State) recovers(c *check, depth int) bool {
+	if c.def.Kind() != KindAlias || l.remoteAlias(c) || depth == 0 {
+		return c.recovering
+	}
+	critical := slices.DeleteFunc(l.followedBy(c), func(other *check) bool { return other.record.Status != catalog.HealthCritical })
+	return len(critical) > 0 && !slices.ContainsFunc(critical, func(other *check) bool { return !l.recovers(other, depth-1) })
+}
+
+// followedBy returns the checks that decide the status of a local alias.
+func (l *State) followedBy(c *check) (followed []*check) {
 	for _, id := range l.members[keyOf(c.def.AliasService)] {
 		// Two aliases of one service that are both checks of it would hold each other critical.
 		if other := l.check(id); other != nil && !c.sameAlias(other) {
-			followed = append(followed, &other.record)
+			followed = append(followed, other)
 		}
 	}
 	for _, id := range sortedKeys(l.checks) {
 		// An alias among the node's own checks says nothing about the node.
 		if other := l.check(id); other != nil && other.record.ServiceID == "" && other.def.Kind() != KindAlias {
-			followed = append(followed, &other.record)
+			followed = append(followed, other)
 		}
 	}
-	return follow(&c.def, l.cfg.Node, followed, l.service(keyOf(c.def.AliasService)) != nil)
+	return followed
 }
 
 // sameAlias tells whether both are aliases of the same service or node.

@@ -99,8 +99,8 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	id := keyOf(def.ID)
 	c, before := l.checks[id], l.predecessorOf(id)
 	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig))
+	l.noteTaken(id, record.ServiceID)
 	if c != nil {
-		l.noteTaken(c, record.ServiceID)
 		l.moveTo(c, record.ServiceID)
 	}
 	switch {
@@ -379,7 +379,7 @@ func (l *State) reap() {
 		if c == nil || !c.reapable() {
 			continue
 		}
-		if c.recovering || l.now-c.criticalSince <= c.def.DeregisterCriticalServiceAfter {
+		if l.now-c.criticalSince <= c.def.DeregisterCriticalServiceAfter || l.recovers(c, maxAliasDepth) {
 			again = true
 			continue
 		}

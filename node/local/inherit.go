@@ -14,7 +14,7 @@ import (
 //	status and output         kept            kept
 //	results in a row          kept, unless the probe or its thresholds have changed
 //	TTL                       starts again    starts again
-//	period of deregistration  starts again    goes on, unless the probe has changed or the check moves to another service
+//	period of deregistration  starts again    goes on, unless the probe, the service or the service's address has changed
 //
 // Anti-entropy changes none of them.
 
@@ -52,8 +52,8 @@ func (l *State) rememberChecks() (forget func()) {
 	for id := range l.checks {
 		before[id] = l.predecessorOf(id)
 	}
-	l.beforeReload = before
-	return func() { l.beforeReload = nil }
+	l.beforeReload, l.reloaded = before, map[key]bool{}
+	return func() { l.beforeReload, l.reloaded = nil, nil }
 }
 
 // inherit gives a check with a new definition the state of its predecessor, if it has one.
@@ -88,8 +88,14 @@ func (d CheckDefinition) essence() CheckDefinition {
 	return d
 }
 
-// noteRegistration follows a registration of these checks, or of their service. It may come from a new process, which must
-// not be deregistered for the failures of the former one.
+// listensLike tells whether two definitions of a service have the same address and ports.
+func (d *ServiceDefinition) listensLike(other *ServiceDefinition) bool {
+	return d.Address == other.Address && d.Port == other.Port && d.SocketPath == other.SocketPath &&
+		reflect.DeepEqual(d.Ports, other.Ports)
+}
+
+// noteRegistration follows a registration of these checks or of their service, or a new address of that service. It may come
+// from a new process, which must not be deregistered for the failures of the former process.
 func (l *State) noteRegistration(checks ...key) {
 	for _, id := range checks {
 		if c := l.check(id); c != nil {

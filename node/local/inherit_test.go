@@ -138,3 +138,28 @@ func TestAChangedProbeRestartsThePeriodOfDeregistration(t *testing.T) {
 		require.Empty(t, x.local.Services(), name)
 	}
 }
+
+func TestAnAliasOfARecoveringServiceRemovesNoService(t *testing.T) {
+	t.Parallel()
+	x := install(t, webService(CheckDefinition{ID: "c", TCP: "x:1", Interval: time.Minute, SuccessBeforePassing: 50}),
+		ServiceDefinition{Name: "proxy", Checks: []CheckDefinition{{AliasService: "web", DeregisterCriticalServiceAfter: time.Minute}}})
+	x.do(x.local.UpdateCheck(0, "c", catalog.HealthCritical, ""))
+	x.do(x.local.UpdateCheck(0, "c", catalog.HealthPassing, ""))
+	x.advance(10 * time.Minute)
+	require.True(t, x.local.hasService("proxy"))
+	x.do(x.local.UpdateCheck(x.now, "c", catalog.HealthCritical, ""))
+	x.advance(time.Minute)
+	require.False(t, x.local.hasService("proxy"))
+}
+
+func TestANewPortRestartsThePeriodOfAnUnchangedCheck(t *testing.T) {
+	t.Parallel()
+	x := install(t, webService(CheckDefinition{ID: "c", TTL: time.Second, DeregisterCriticalServiceAfter: 10 * time.Minute}))
+	x.advance(9 * time.Minute)
+	x.services[0].Port++
+	x.reload()
+	x.advance(9 * time.Minute)
+	require.True(t, x.local.hasService("web"))
+	x.advance(2 * time.Minute)
+	require.Empty(t, x.local.Services())
+}

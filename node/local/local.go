@@ -39,6 +39,7 @@ type State struct {
 	skipped      map[key]bool         // services of the configuration that are refused
 	unrestored   map[key]bool         // saved services that are unreadable or refused
 	beforeReload map[key]*predecessor // only during a reload
+	reloaded     map[key]bool         // the checks that this reload has defined so far
 
 	standbyServices []standbyService // the oldest first
 	standbyChecks   []standbyCheck
@@ -88,7 +89,8 @@ type service struct {
 	contested  bool // another service has had its ID in another case
 	retagged   bool // its definition has new tags, which replace those in the catalog in spite of EnableTagOverride
 
-	lostCheck TakenCheck // the last check that another owner has taken since the service was defined
+	lostCheck TakenCheck // its last check, if another owner has taken that
+	lostFiled bool       // that check was from a file
 
 	attempts          // to register it
 	removal  attempts // to deregister or withdraw it

@@ -192,3 +192,48 @@ func TestACheckThatIsTakenFromAnotherServiceIsWarnedOf(t *testing.T) {
 	x.do(x.local.AddCheck(x.now, CheckDefinition{Name: "own", ServiceID: "a", TTL: time.Hour}))
 	require.Empty(t, x.local.TakenChecks(), "the service has a check again")
 }
+
+func TestWhichServicesHaveLostTheirLastCheck(t *testing.T) {
+	t.Parallel()
+	with := func(name string, ids ...string) (def ServiceDefinition) {
+		for _, id := range ids {
+			def.Checks = append(def.Checks, CheckDefinition{ID: id, Name: id, TTL: time.Hour})
+		}
+		def.Name = name
+		return def
+	}
+	files := func(x *installation, defs ...ServiceDefinition) { x.services = defs; x.reload() }
+	register := func(x *installation, def ServiceDefinition) { x.do(x.local.AddService(x.now, def)) }
+	for name, c := range map[string]struct {
+		events func(*installation)
+		lost   bool
+	}{
+		"two files": {func(x *installation) { files(x, with("a", "c"), with("b", "c")); x.reload() }, true},
+		"two files, repaired": {func(x *installation) {
+			files(x, with("a", "c"), with("b", "c"))
+			files(x, with("b", "c"), with("a"))
+		}, false},
+		"a move between files": {func(x *installation) { files(x, with("b"), with("a", "c")); files(x, with("b", "c"), with("a")) }, false},
+		"a file, at a start": {func(x *installation) {
+			register(x, with("a", "c"))
+			x.services = []ServiceDefinition{with("b", "c")}
+			x.restart()
+		}, true},
+		"a check of the API, and a reload": {func(x *installation) {
+			files(x, with("a"))
+			x.do(x.local.AddCheck(x.now, CheckDefinition{Name: "c", ServiceID: "a", TTL: time.Hour}))
+			register(x, with("b", "c"))
+			x.reload()
+		}, true},
+		"another check, removed later": {func(x *installation) {
+			register(x, with("a", "c", "d"))
+			register(x, with("b", "c"))
+			x.do(x.local.RemoveCheck(x.now, "d"))
+		}, false},
+	} {
+		x := install(t)
+		c.events(x)
+		require.Equal(t, c.lost, slices.Equal(x.local.TakenChecks(), []TakenCheck{{"c", "a", "b"}}), name)
+		require.Equal(t, c.lost, x.local.TakenChecks() != nil, name)
+	}
+}

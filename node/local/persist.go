@@ -209,7 +209,11 @@ func (l *State) restoreService(def ServiceDefinition, standby bool) {
 		c, _ := l.Check(d.ID)
 		return c.FromConfig && c.Definition.ID == d.ID
 	}
-	if err == nil && len(extract(&def.Checks, configured)) > 0 {
+	var taken []CheckDefinition
+	if err == nil {
+		taken = extract(&def.Checks, configured)
+	}
+	if len(taken) > 0 {
 		l.persistService(keyOf(def.ID))
 	}
 	switch {
@@ -222,6 +226,9 @@ func (l *State) restoreService(def ServiceDefinition, standby bool) {
 		l.serviceStandsBy(def, false)
 	default:
 		l.putService(def, false, keepAll)
+		for _, c := range taken {
+			l.loseSavedCheck(c.ID, def.ID)
+		}
 	}
 }
 
@@ -239,6 +246,7 @@ func (l *State) restoreCheck(def CheckDefinition) {
 	}
 	switch {
 	case l.hasCheck(def.ID):
+		l.loseSavedCheck(def.ID, def.ServiceID)
 		l.persistCheck(keyOf(def.ID))
 	case !hasService && l.mayReturn(def.ServiceID):
 		l.hold(def)

@@ -129,6 +129,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	id := keyOf(def.ID)
 	s := l.services[id]
 	l.noteDefinition(groupService, id, s == nil, fromConfig)
+	moved := s != nil && !s.deleted && !s.def.listensLike(&def)
 	switch {
 	case s == nil:
 		s = &service{}
@@ -144,14 +145,17 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		l.doubtNodeHealth()
 	}
 	s.record, s.def, s.fromConfig, s.deleted = record, def, fromConfig, false
-	s.denied, s.removal, s.lostCheck = nil, attempts{}, TakenCheck{}
+	s.denied, s.removal = nil, attempts{}
+	s.forgetLostCheck()
 	l.enqueue(group{groupService, id})
 	l.noteExposing(id)
 	l.dropOtherChecks(id, checks, k)
 	for _, c := range checks {
 		l.putCheck(c, true, fromConfig)
 	}
-	l.adopt(def.ID, k)
+	if l.adopt(def.ID, k); moved {
+		l.noteRegistration(l.members[id]...)
+	}
 	l.renameInChecks(s)
 	l.aliasesStale = true
 	l.out.ServicesChanged = true

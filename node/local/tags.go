@@ -53,9 +53,11 @@ func (l *State) definedTags() map[string][]string {
 }
 
 // noticeEditedTags compares the files with the saved tags at a start. Without saved tags, there is no sign of an edit.
+// Another order is none either, because a template may not keep it.
 func (l *State) noticeEditedTags(saved map[string][]string) {
+	sorted := func(tags []string) []string { return slices.Sorted(slices.Values(tags)) }
 	for _, id := range slices.Sorted(maps.Keys(saved)) {
-		if s := l.configuredService(id); s != nil && !slices.Equal(saved[id], s.def.Tags) {
+		if s := l.configuredService(id); s != nil && !slices.Equal(sorted(saved[id]), sorted(s.def.Tags)) {
 			s.retagged = true
 		}
 	}

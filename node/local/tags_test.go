@@ -47,8 +47,9 @@ func TestAStartNoticesEditedTags(t *testing.T) {
 		event func(*installation)
 		want  string
 	}{
-		"no edit": {func(*installation) {}, "primary"},
-		"an edit": {func(x *installation) { x.services[0].Tags = []string{"v2"} }, "v2"},
+		"no edit":       {func(*installation) {}, "primary"},
+		"another order": {func(x *installation) { x.services[0].Tags = []string{"a", "v1"} }, "primary"},
+		"an edit":       {func(x *installation) { x.services[0].Tags = []string{"v2"} }, "v2"},
 		"an edit, and a crash before the sync": {func(x *installation) {
 			x.services[0].Tags = []string{"v2"}
 			x.load()
@@ -60,7 +61,7 @@ func TestAStartNoticesEditedTags(t *testing.T) {
 			clear(x.disk)
 		}, "primary"},
 	} {
-		x := install(t, ServiceDefinition{Name: "db", Tags: []string{"v1"}, EnableTagOverride: true})
+		x := install(t, ServiceDefinition{Name: "db", Tags: []string{"v1", "a"}, EnableTagOverride: true})
 		x.oracle.services["db"].Tags = []string{"primary"}
 		x.fullSync()
 		c.event(x)

@@ -30,8 +30,9 @@ type dockerProbe struct {
 	prefix string // of all paths, by the engine's version
 
 	// The engine cannot kill a command. So while the last command hangs, the next waits for a pause that doubles.
-	hung          string // the path of that command, or ""
-	pause, paused int    // in runs
+	hung          string    // the path of that command, or ""
+	pause, paused int       // in runs
+	failingSince  time.Time // zero: the last run was not critical
 }
 
 // maxPause bounds the time for which a hung command keeps its check from trying again.
@@ -82,9 +83,15 @@ func newDocker(def *local.CheckDefinition, cfg *Config) probe {
 }
 
 func (p *dockerProbe) run(ctx context.Context) (status, output string) {
+	began := time.Now()
 	status, output, err := p.exec(ctx)
 	if err != nil {
-		return catalog.HealthCritical, err.Error()
+		status, output = catalog.HealthCritical, err.Error()
+	}
+	if status != catalog.HealthCritical {
+		p.failingSince = time.Time{}
+	} else if p.failingSince.IsZero() {
+		p.failingSince = began
 	}
 	return status, output
 }
@@ -119,14 +126,14 @@ func (p *dockerProbe) exec(ctx context.Context) (status, output string, err erro
 	if err == nil {
 		code, err = p.awaitExit(ctx, at)
 	}
-	if err != nil && ctx.Err() != nil {
-		p.noteHang(at)
+	if err == nil {
+		p.hung = ""
+		return exitStatus(code), captured(&out), nil
+	}
+	if p.noteHang(at); ctx.Err() != nil { // the command may also run on after its output has broken off
 		return catalog.HealthCritical, timedOut(p.def, &out), nil
 	}
-	if p.hung = ""; err != nil {
-		return "", "", err
-	}
-	return exitStatus(code), captured(&out), nil
+	return "", "", err
 }
 
 // awaitExit returns a command's exit code. The engine may end the output while the command still runs.
@@ -165,7 +172,14 @@ func (p *dockerProbe) pauses(ctx context.Context) bool {
 		return false
 	}
 	p.paused++
-	return p.paused <= p.pause
+	return p.paused <= p.pause && !p.nearsDeregistration()
+}
+
+// nearsDeregistration tells whether the next run may come too late to keep the service. A run without a command is no
+// evidence that the service is dead.
+func (p *dockerProbe) nearsDeregistration() bool {
+	period := p.def.DeregisterCriticalServiceAfter
+	return period > 0 && p.def.ServiceID != "" && time.Since(p.failingSince) >= period-2*p.def.Interval
 }
 
 // call asks the engine. The answer is JSON, or the output of a program if it goes to a Tail.

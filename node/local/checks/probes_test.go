@@ -171,6 +171,27 @@ func TestDockerPausesWhileItsCommandsHang(t *testing.T) {
 	require.Equal(t, "passing", status, "the pause ends with the command: %s", output)
 }
 
+func TestDockerDoesNotPauseBeforeADeregistration(t *testing.T) {
+	t.Parallel()
+	e := &engine{}
+	e.hangs.Store(true)
+	cfg := e.listen(t)
+	p := newDocker(&check{DockerContainerID: "box", Args: []string{"check", "me"}, OutputMaxSize: 100, Interval: time.Second,
+		ServiceID: "web", DeregisterCriticalServiceAfter: time.Hour}, &cfg).(*dockerProbe)
+	commands := func(runs int) int32 {
+		for range runs {
+			ctx, cancel := context.WithCancel(t.Context())
+			e.begun.Store(&cancel)
+			p.run(ctx)
+			cancel()
+		}
+		return e.starts.Swap(0)
+	}
+	require.EqualValues(t, 5, commands(12))
+	p.failingSince = p.failingSince.Add(-time.Hour + time.Second)
+	require.EqualValues(t, 3, commands(3))
+}
+
 func TestOSService(t *testing.T) {
 	t.Parallel()
 	units := map[string]string{"cron.service": "active", "db.service": "activating", "old.socket": "failed",

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"concord/internal/checksum"
 	"concord/internal/durable"
@@ -19,6 +20,11 @@ type portsFile struct {
 	Version int `json:"version"`
 	local.AssignedPorts
 }
+
+// noPort stands among the shared ports of a file that has tags. An earlier release does not know the tags, and would keep the
+// file as it is. After a rollback, the tags would then be stale, and pass for an edit at the next upgrade. But that release
+// corrects the shared ports at its start, and so writes the file without the tags.
+const noPort = 0
 
 func (s *Store) portsPath() string { return filepath.Join(s.dir(local.PersistPorts), "assigned") }
 
@@ -37,7 +43,11 @@ func (s *Store) savePorts(ports *local.AssignedPorts) error {
 	if ports == nil {
 		return remove(s.portsPath())
 	}
-	data, err := json.Marshal(portsFile{version, *ports})
+	f := portsFile{version, *ports}
+	if len(f.Tags) > 0 {
+		f.Shared = append(slices.Clip(f.Shared), noPort)
+	}
+	data, err := json.Marshal(f)
 	if err != nil {
 		return err
 	}
@@ -64,6 +74,9 @@ func (s *Store) loadPorts() (none local.AssignedPorts, err error) {
 	case err != nil || f.Version < 1:
 		_, failed := setAside(s.portsPath())
 		return none, errors.Join(cmp.Or(err, errNoVersion), failed)
+	}
+	if f.Shared = slices.DeleteFunc(f.Shared, func(port int) bool { return port == noPort }); len(f.Shared) == 0 {
+		f.Shared = nil
 	}
 	return f.AssignedPorts, nil
 }

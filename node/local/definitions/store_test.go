@@ -240,6 +240,11 @@ func TestAssignedPorts(t *testing.T) {
 	ports := local.AssignedPorts{Sidecars: map[string]int{"a": 1}, Exposed: map[string]int{"b": 2}, Shared: []int{1}}
 	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts, Ports: &ports}}, noon))
 	expect(ports, 0)
+	for _, shared := range [][]int{nil, {1}} {
+		tagged := local.AssignedPorts{Shared: shared, Tags: map[string][]string{"db": {"v1"}}}
+		require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts, Ports: &tagged}}, noon))
+		expect(tagged, 0)
+	}
 	require.NoError(t, os.Truncate(s.portsPath(), 20))
 	expect(local.AssignedPorts{}, 1)
 	expect(local.AssignedPorts{}, 0)
