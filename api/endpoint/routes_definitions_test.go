@@ -40,7 +40,7 @@ A check has exactly one type. All types except TTL and alias need an 'interval'.
 | HTTP/2 ping | 'h2ping' | the ping is acknowledged | |
 | script | 'args' | exit code 0 | exit code 1 |
 | Docker | 'args' and 'docker_container_id' | exit code 0 | exit code 1 |
-| systemd unit | 'os_service' | the unit is active | it is activating, reloading or refreshing |
+| systemd unit | 'os_service' | the unit is active | it is starting, reloading or refreshing, but not while it waits for its automatic restart |
 | TTL | 'ttl' | the application reported so within the TTL | the application reported so within the TTL |
 | alias | 'alias_service' or 'alias_node' | all checks of the target pass | the worst check of the target is in warning |
 
