@@ -89,7 +89,8 @@ var dataFiles = []dataFile{
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
 		"Consul stored here stays, and Consul can read these files. " +
 		"The file 'ports/assigned' has the ports that the agent has chosen for sidecars and exposed checks, " +
-		"which of two IDs that differ only in case is active, and the new IDs that the servers have denied. " +
+		"which of two IDs that differ only in case is active, the new IDs that the servers have denied, " +
+		"and the tags that files define for services with 'enable_tag_override'. " +
 		"If a newer release wrote it, the agent neither uses nor replaces it: remove it before the next start."},
 	{"checks/state", "", "The last status of each TTL check."},
 	{"checks", "", "**Secret.** Checks registered over the API, likewise. Here and in 'services', unreadable " +
