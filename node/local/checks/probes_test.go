@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -92,7 +93,10 @@ func (e *engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (e *engine) listen(t *testing.T) Config {
-	path := filepath.Join(t.TempDir(), "docker.sock")
+	dir, err := os.MkdirTemp("", "") // t.TempDir has the test's name, and a socket's path has only about 100 bytes
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	path := filepath.Join(dir, "docker.sock")
 	l, err := net.Listen("unix", path)
 	require.NoError(t, err)
 	srv := &httptest.Server{Listener: l, Config: &http.Server{Handler: e}}
