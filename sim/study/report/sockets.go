@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"concord/sim/study"
 	"concord/sim/study/stats"
@@ -16,7 +17,7 @@ const socketsConfirm = "Agreement on sockets confirms the model of queues and ba
 func (r report) againstSockets() []string {
 	rows := [][]string{{"", "requests per s", "", "", "latency, ms"}, {"", "simulator", "sockets", "", "simulator", "sockets"}}
 	const agreement = 10 // percent
-	disagrees := false
+	disagrees, missing := false, false
 	for _, c := range r.Cells {
 		rest := c.Label.Without(study.RunOn)
 		i := slices.IndexFunc(r.Cells, func(other *study.Cell) bool {
@@ -30,7 +31,12 @@ func (r report) againstSockets() []string {
 			want, got, off := r.mean(measure, r.Cells[i]), r.mean(measure, c), ""
 			if percent := 100 * (got/want - 1); !math.IsNaN(percent) && !math.IsInf(percent, 0) {
 				off = fmt.Sprintf("%+.1f %%", percent)
-				disagrees = disagrees || measure == study.Requests && math.Abs(percent) > agreement
+			}
+			if measure == study.Requests {
+				disagrees = disagrees || 100*math.Abs(got-want) > agreement*want
+				// A mean leaves out the runs without a value, so it can look complete.
+				all := slices.Concat(r.Cells[i].Values(measure), c.Values(measure), []float64{want, got})
+				missing = missing || slices.ContainsFunc(all, math.IsNaN)
 			}
 			row = append(row, r.valueOf(measure, r.Cells[i]), r.valueOf(measure, c), off)
 		}
@@ -39,12 +45,18 @@ func (r report) againstSockets() []string {
 	if len(rows) == 2 {
 		return nil
 	}
-	found := fmt.Sprintf("All throughputs agree within %d %%.", agreement)
+	lines := []string{"Sockets against the simulator:", align(rows)}
 	if disagrees {
-		found = fmt.Sprintf("Warning: a throughput differs by more than %d %%. A busy machine causes that too, so end other "+
-			"programs, or raise time-scale.", agreement)
+		lines = append(lines, item(fmt.Sprintf("Warning: a throughput differs by more than %d %%. A busy machine causes that "+
+			"too, so end other programs, or raise time-scale.", agreement)))
 	}
-	return []string{"Sockets against the simulator:\n" + align(rows) + "\n" + item(found) + "\n" + item(socketsConfirm)}
+	if missing {
+		lines = append(lines, item("Warning: a run has no throughput, so the comparison is incomplete."))
+	}
+	if !disagrees && !missing {
+		lines = append(lines, item(fmt.Sprintf("All throughputs agree within %d %%.", agreement)))
+	}
+	return []string{strings.Join(append(lines, item(socketsConfirm)), "\n")}
 }
 
 func (r report) valueOf(measure string, c *study.Cell) string {
