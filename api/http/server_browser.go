@@ -81,6 +81,9 @@ func isBrowser(h http.Header) bool {
 		slices.ContainsFunc(h["User-Agent"], func(agent string) bool { return strings.Contains(agent, "Gecko") })
 }
 
+// seeProxies points to the whole configuration, because a forwarding header beside a remedy lets other sites write.
+const seeProxies = ` (see "Behind a reverse proxy" in docs/ui/README.md)`
+
 // check tells why a request is refused; nil if it is not.
 func (g *guard) check(r *http.Request) error {
 	h := r.Header
@@ -93,7 +96,9 @@ func (g *guard) check(r *http.Request) error {
 	if g.rebound(r) {
 		return fmt.Errorf("Browser requests for the host %q are refused, to prevent DNS rebinding: use the agent's "+
 			"IP address or localhost, "+
-			"or allow the origin with Access-Control-Allow-Origin in http_config.response_headers%s", r.Host, forPrograms(h))
+			"or allow the origin with Access-Control-Allow-Origin in http_config.response_headers. "+
+			`A reverse proxy that serves only its own name can add a header, in nginx with `+
+			`"proxy_set_header Sec-Fetch-Mode cors;"%s%s`, r.Host, seeProxies, forPrograms(h))
 	}
 	// A page can add these to a request to another server only if that server allows it.
 	for _, byProxies := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip",
@@ -104,7 +109,9 @@ func (g *guard) check(r *http.Request) error {
 	}
 	if err := g.origins.Check(r); err != nil {
 		return fmt.Errorf("Cross-origin writes are refused (%w): "+
-			"allow the origin with Access-Control-Allow-Origin in http_config.response_headers", err)
+			"allow the origin with Access-Control-Allow-Origin in http_config.response_headers. "+
+			`A reverse proxy must pass on Host with its port, in nginx with "proxy_set_header Host $http_host;"%s`,
+			err, seeProxies)
 	}
 	return nil
 }
@@ -120,9 +127,9 @@ func forPrograms(h http.Header) string {
 		`a program can leave that out, or add "Sec-Fetch-Mode: cors"`
 }
 
-// rebound tells whether a browser on this machine uses a public name for the agent. A proxy would use another port.
-// Browsers send Sec-Fetch-Mode to addresses that such a name could not lead to, and some programs always do. Over
-// TLS, a browser would not accept the agent's certificate for a stranger's name.
+// rebound tells whether a browser on this machine uses a public name for the agent. A proxy would use another port,
+// or add Sec-Fetch-Mode. Browsers send that header to addresses that such a name could not lead to, and some programs
+// always do. Over TLS, a browser would not accept the agent's certificate for a stranger's name.
 func (g *guard) rebound(r *http.Request) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
