@@ -58,7 +58,7 @@ A reload (SIGHUP, or 'concord reload') applies the keys marked ↻. All others n
 name those that have changed, and '/v1/agent/self' keeps reporting the values in force.
 
 The default is that of a client agent. If servers or '-dev' have another, it follows in parentheses. An empty default means
-false, 0 or not set. The last column is the name under which '/v1/agent/self' reports the key. Keys without one are never
+false, 0 or not set. "Reported as" is the name under which '/v1/agent/self' reports the key. Keys without one are never
 reported.
 `
 

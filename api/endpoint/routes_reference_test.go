@@ -99,7 +99,7 @@ Generated from ` + "`api/endpoint/routes.go`" + ` by ` + "`go test ./api/endpoin
 (https://developer.hashicorp.com/consul/api-docs) describes the request and response bodies. Each agent also serves them as
 OpenAPI 3.1 at ` + "`/v1/openapi.json`" + `. [Errors](errors.md) lists the error responses.
 
-The last column has the ACL permissions that a request can need, depending on the resources that it names. They apply only if
+"Permissions" lists the ACL permissions that a request can need, depending on the resources that it names. They apply only if
 ACLs are enabled. A request without a permission gets 403, and a list omits the results that the token cannot read. With
 ` + "`peer`" + `, a token sees everything that the peer exports if it can read all nodes and services, or write any service.
 

@@ -29,6 +29,18 @@ func TestInBrowser(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 }
 
+// Each key, flag and error of the references finds its own row first. testdata/rank.mjs has the queries.
+func TestSearchRanksExactNamesFirst(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "node")
+	files, err := build(os.DirFS("../.."))
+	require.NoError(t, err)
+	folder := t.TempDir()
+	require.NoError(t, write(folder, map[string][]byte{"rank.mjs": files["rank.js"], "search.json": files["search.json"]}))
+	out, err := exec.CommandContext(t.Context(), "node", "testdata/rank.mjs", folder).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
 // searchedPages keep the test of the search independent of the manual's wording. A hit needs all words. A heading
 // ranks above a text, and an early part of the contents above a later one.
 var searchedPages = fstest.MapFS{

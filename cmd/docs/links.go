@@ -104,12 +104,17 @@ func (i ids) Generate(heading []byte, _ ast.NodeKind) []byte {
 		}
 		return -1
 	}, linkTarget.ReplaceAllString(string(heading), ""))
+	return []byte(i.unique(base))
+}
+
+// unique takes an anchor, and adds a number if the page has it already.
+func (i ids) unique(base string) string {
 	id := base
 	for n := 1; i[id]; n++ {
 		id = fmt.Sprintf("%s-%d", base, n)
 	}
 	i[id] = true
-	return []byte(id)
+	return id
 }
 
 // Put notes an anchor that the text gives itself.

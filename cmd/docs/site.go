@@ -24,7 +24,7 @@ import (
 // home is the page with the contents. Its headings and lists are also the navigation of all pages.
 const home = "docs/README.md"
 
-//go:embed page.html style.css site.js
+//go:embed page.html style.css site.js rank.js
 var assets embed.FS
 
 var layout = template.Must(template.ParseFS(assets, "page.html"))
@@ -124,7 +124,7 @@ func parse(name string, source []byte) *page {
 // files renders everything.
 func (s *site) files() (map[string][]byte, error) {
 	out := map[string][]byte{}
-	for _, name := range []string{"style.css", "site.js"} {
+	for _, name := range []string{"style.css", "site.js", "rank.js"} {
 		out[name], _ = assets.ReadFile(name)
 	}
 	for name := range s.extra {
@@ -137,23 +137,38 @@ func (s *site) files() (map[string][]byte, error) {
 	index := []entry{}
 	for _, name := range slices.Sorted(maps.Keys(s.pages)) {
 		p := s.pages[name]
-		var body, whole bytes.Buffer
-		if err := markdown.Renderer().Render(&body, p.source, p.tree); err != nil {
-			return nil, err
-		}
-		// Markdown has no tables without a head. An empty head says nothing, and screen readers would read it.
-		text := strings.ReplaceAll(body.String(), "<th></th>", "<td></td>")
-		err := layout.Execute(&whole, map[string]any{"Title": p.title, "Body": template.HTML(text),
-			"Nav": s.around(p), "Root": strings.Repeat("../", strings.Count(name, "/"))})
+		tables := p.tables()
+		index = append(index, p.entries(s.weight(p), tables)...)
+		content, err := s.render(p, tables)
 		if err != nil {
 			return nil, err
 		}
-		out[served(name)] = whole.Bytes()
-		index = append(index, p.entries(s.weight(p))...)
+		out[served(name)] = content
 	}
 	var err error
 	out["search.json"], err = json.Marshal(index)
 	return out, err
+}
+
+// render returns the HTML of a page.
+func (s *site) render(p *page, tables map[ast.Node]*table) ([]byte, error) {
+	for _, t := range tables {
+		if t.description() <= 0 {
+			continue
+		}
+		if err := t.asList(p.source); err != nil {
+			return nil, err
+		}
+	}
+	var body, whole bytes.Buffer
+	if err := markdown.Renderer().Render(&body, p.source, p.tree); err != nil {
+		return nil, err
+	}
+	// Markdown has no tables without a head. An empty head says nothing, and screen readers would read it.
+	text := strings.ReplaceAll(body.String(), "<th></th>", "<td></td>")
+	err := layout.Execute(&whole, map[string]any{"Title": p.title, "Body": template.HTML(text), "Nav": s.around(p),
+		"Sections": p.sections(), "Root": strings.Repeat("../", strings.Count(p.path, "/"))})
+	return whole.Bytes(), err
 }
 
 // around is the navigation as a page shows it, with links relative to the page.

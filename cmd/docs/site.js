@@ -1,13 +1,17 @@
-// The search, and the contents, which are open where there is room for them.
+// The search, and the lists of pages and sections, which are open where there is room for them.
+import { rank, wordsOf } from './rank.js'
+
 const root = document.body.dataset.root
 const input = document.querySelector('search input')
 const found = document.getElementById('found')
-const contents = document.querySelector('nav details')
 
-const wide = matchMedia('(min-width: 50.01rem)')
-const fit = () => { contents.open = wide.matches }
-wide.addEventListener('change', fit)
-fit()
+for (const [list, width] of [['.contents', '50.01rem'], ['.sections', '75rem']]) {
+  const details = document.querySelector(list + ' details'), wide = matchMedia(`(min-width: ${width})`)
+  if (!details) continue
+  const fit = () => { details.open = wide.matches }
+  wide.addEventListener('change', fit)
+  fit()
+}
 
 // What can be scrolled must be reached with the keyboard.
 for (const part of document.querySelectorAll('pre, table')) if (part.scrollWidth > part.clientWidth) part.tabIndex = 0
@@ -15,34 +19,22 @@ for (const part of document.querySelectorAll('pre, table')) if (part.scrollWidth
 let index
 const load = () => index ??= fetch(root + 'search.json').then(answer => answer.json())
 
-// Every word has to be there. Words in titles and headings count more than those in the text.
-const score = (entry, words) => {
-  let sum = 1 + 2 * entry.w
-  for (const word of words) {
-    const [page, head, text] = [entry.p, entry.h, entry.t].map(part => part.toLowerCase().includes(word))
-    if (!page && !head && !text) return 0
-    sum += (page ? 4 : 0) + (head ? 8 : 0) + (text ? 1 : 0)
-  }
-  return sum
-}
-
 const show = async () => {
-  const words = input.value.toLowerCase().split(/\s+/).filter(Boolean)
-  const all = words.length ? await load() : []
-  const best = all.map(entry => [score(entry, words), entry]).filter(([sum]) => sum > 0)
-    .sort((a, b) => b[0] - a[0]).slice(0, 20)
-  found.replaceChildren(...best.map(([, entry], i) => {
+  const all = input.value.trim() ? await load() : []
+  const words = wordsOf(input.value)
+  const best = rank(all, input.value).slice(0, 20)
+  found.replaceChildren(...best.map((entry, i) => {
     const item = document.createElement('li')
     item.setAttribute('role', 'option')
     item.id = 'found-' + i
     const link = document.createElement('a')
     link.href = root + entry.u
     link.tabIndex = -1
-    link.textContent = entry.h ? `${entry.p}: ${entry.h}` : entry.p
-    const about = document.createElement('small')
-    const at = Math.max(0, entry.t.toLowerCase().indexOf(words[0]) - 30)
-    about.textContent = entry.t.slice(at, at + 120)
-    link.append(about)
+    const place = entry.h ? `${entry.p}: ${entry.h}` : entry.p
+    const part = (tag, textContent) => Object.assign(document.createElement(tag), { textContent })
+    link.append(...entry.k ? [part('code', entry.k), ' ', part('span', place)] : [place])
+    const at = entry.r ? 0 : Math.max(0, entry.t.toLowerCase().indexOf(words[0]) - 30)
+    link.append(part('small', entry.t.slice(at, at + 120)))
     item.append(link)
     return item
   }))
@@ -61,12 +53,17 @@ const choose = i => {
   input.setAttribute('aria-activedescendant', items[chosen]?.id ?? '')
 }
 
+const close = () => { input.value = ''; show() }
+
 input.addEventListener('input', show)
+found.addEventListener('click', event => { // a hit on this page loads no new page, and the list would cover it
+  if (event.target.closest('a') && !event.ctrlKey && !event.metaKey) close()
+})
 input.addEventListener('keydown', event => {
   if (event.key === 'ArrowDown') choose(chosen + 1)
   else if (event.key === 'ArrowUp') choose(chosen - 1)
   else if (event.key === 'Enter') found.querySelectorAll('a')[chosen]?.click()
-  else if (event.key === 'Escape') { input.value = ''; show() }
+  else if (event.key === 'Escape') close()
   else return
   event.preventDefault()
 })

@@ -7,7 +7,7 @@ import (
 	"github.com/yuin/goldmark/ast"
 )
 
-// entry is what the search knows of a heading and the text below it.
+// entry is what the search knows of a heading and the text below it, or of a row of a table.
 type entry struct {
 	URL  string `json:"u"`
 	Page string `json:"p"`
@@ -15,6 +15,17 @@ type entry struct {
 	Text string `json:"t"`
 	// Weight is greater for pages near the beginning of the contents, and 0 for those that it does not have.
 	Weight int `json:"w"`
+	// Key is the cell that names a row, and Names are the settings, flags or errors that the row is about.
+	Key   string   `json:"k,omitempty"`
+	Names []string `json:"n,omitempty"`
+	// Reference marks the row that defines these names. Other rows only mention them.
+	Reference bool `json:"r,omitempty"`
+}
+
+// heading is an item in the list of a page's sections.
+type heading struct {
+	Title, Anchor string
+	Below         []heading
 }
 
 // weight tells how early a page comes in the contents.
@@ -27,21 +38,75 @@ func (s *site) weight(p *page) int {
 	return 0
 }
 
-// entries returns those of a page.
-func (p *page) entries(weight int) []entry {
-	all := []entry{{URL: served(p.path), Page: p.title, Weight: weight}}
-	for n := p.tree.FirstChild(); n != nil; n = n.NextSibling() {
+// entries returns those of a page: one for each section, and one for each row that has an anchor.
+func (p *page) entries(weight int, tables map[ast.Node]*table) []entry {
+	sections := []entry{{URL: served(p.path), Page: p.title, Weight: weight}}
+	var rows []entry
+	for _, n := range children(p.tree) {
+		last := &sections[len(sections)-1]
+		add := func(n ast.Node) { last.Text = strings.TrimSpace(last.Text + " " + plain(n, p.source)) }
 		if h, ok := n.(*ast.Heading); ok && h.Level > 1 {
-			id, _ := h.AttributeString("id")
-			anchor, _ := id.([]byte)
-			all = append(all, entry{URL: served(p.path) + "#" + string(anchor), Page: p.title, Head: plain(h, p.source),
+			sections = append(sections, entry{URL: served(p.path) + "#" + anchorOf(h), Page: p.title, Head: plain(h, p.source),
 				Weight: weight})
 			continue
 		}
-		last := &all[len(all)-1]
-		last.Text = strings.TrimSpace(last.Text + " " + plain(n, p.source))
+		t := tables[n]
+		if t == nil {
+			add(n)
+			continue
+		}
+		for _, r := range t.rows {
+			if r.anchor == "" {
+				add(r.cells[0].Parent())
+				continue
+			}
+			rows = append(rows, entry{URL: served(p.path) + "#" + r.anchor, Page: p.title, Head: last.Head, Weight: weight,
+				Text: t.text(r, p.source), Key: plain(r.cells[t.key], p.source), Names: r.names, Reference: t.isReference()})
+		}
+	}
+	return append(sections, rows...)
+}
+
+// text returns a row without its key. The description comes first, because the search shows only the beginning.
+func (t *table) text(r row, source []byte) string {
+	var parts []string
+	for i, cell := range r.cells {
+		switch text := plain(cell, source); {
+		case i == t.key || text == "":
+		case i == t.description():
+			parts = slices.Insert(parts, 0, text)
+		default:
+			parts = append(parts, text)
+		}
+	}
+	return strings.Join(parts, " · ")
+}
+
+// sections lists the headings of a page, each with those of the next level. A single heading needs no list.
+func (p *page) sections() []heading {
+	var all []heading
+	for _, n := range children(p.tree) {
+		h, ok := n.(*ast.Heading)
+		if !ok {
+			continue
+		}
+		switch this := (heading{Title: plain(h, p.source), Anchor: anchorOf(h)}); {
+		case h.Level == 2:
+			all = append(all, this)
+		case h.Level == 3 && all != nil && all[len(all)-1].Title != this.Title:
+			all[len(all)-1].Below = append(all[len(all)-1].Below, this)
+		}
+	}
+	if len(all) == 1 && all[0].Below == nil {
+		return nil
 	}
 	return all
+}
+
+func anchorOf(h *ast.Heading) string {
+	id, _ := h.AttributeString("id")
+	anchor, _ := id.([]byte)
+	return string(anchor)
 }
 
 // plain returns the text in a node, with single spaces.

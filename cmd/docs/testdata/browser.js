@@ -12,7 +12,7 @@ async function main() {
   for (const [name, screen] of Object.entries(screens)) {
     const page = await (await browser.newContext(screen)).newPage()
     page.on('pageerror', error => { throw error })
-    for (const path of name === 'dark' ? ['/docs/concepts.html'] : ['/docs/guides/dns.html', '/docs/errors.html']) {
+    for (const path of name === 'dark' ? ['/docs/definitions.html#ttl'] : ['/docs/guides/dns.html', '/docs/errors.html', '/docs/definitions.html']) {
       await page.goto(site + path)
       await page.evaluate(readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8'))
       const { violations } = await page.evaluate(() => axe.run())
@@ -30,7 +30,29 @@ async function main() {
     await page.keyboard.press('Enter')
     await page.waitForURL(fixed + '/docs/x/second.html#a-lost-majority')
   }
+  await reference(await browser.newPage({ viewport: { width: 1366, height: 768 } }))
   await browser.close()
+}
+
+// On a laptop, the configuration reference has wide descriptions, and both its sections and the search lead into it.
+async function reference(page) {
+  await page.goto(site + '/docs/configuration.html')
+  const narrowest = await page.locator('dt + dd').evaluateAll(all => Math.min(...all.map(text => text.clientWidth)))
+  expect(narrowest > 600 && narrowest < 1366, `a description is ${narrowest} pixels wide`)
+  const scrolling = await page.locator('html, table, dl').evaluateAll(all => all.filter(e => e.scrollWidth > e.clientWidth).length)
+  expect(!scrolling, `${scrolling} parts scroll sideways`)
+  const shows = id => page.waitForFunction(id => {
+    const target = document.getElementById(id), { left, top } = target.getBoundingClientRect()
+    return target.contains(document.elementFromPoint(left + 20, top + 10))
+  }, id)
+  await page.getByRole('navigation', { name: 'On this page' }).getByRole('link', { name: 'DNS', exact: true }).click()
+  await shows('dns')
+  await page.keyboard.press('/')
+  await page.keyboard.type('retry_join')
+  await page.locator('#found li:first-child a[href$="#retry_join"]').waitFor()
+  await page.keyboard.press('Enter')
+  await shows('retry_join')
+  await page.locator('#found').waitFor({ state: 'hidden' })
 }
 
 main().catch(error => { console.error(error); process.exit(1) })
