@@ -32,7 +32,7 @@ func TestInBrowser(t *testing.T) {
 // Each key, flag and error of the references finds its own row first. testdata/rank.mjs has the queries.
 func TestSearchRanksExactNamesFirst(t *testing.T) {
 	t.Parallel()
-	need.Program(t, "node")
+	need.Node(t, "playwright-core") // CI knows Node.js only by its packages
 	files, err := build(os.DirFS("../.."))
 	require.NoError(t, err)
 	folder := t.TempDir()
