@@ -87,7 +87,7 @@ func (b *builder) agent() {
 	}
 	switch {
 	case b.dev:
-		p.DataDir = ""
+		p.DataDir, p.IgnoredDataDir = "", p.DataDir
 	case durable.CheckSystem() != nil:
 		b.failHere("data_dir: %v, or run an agent in memory with -dev", durable.CheckSystem())
 	case p.DataDir == "":

@@ -182,6 +182,7 @@ func (a *Agent) openCerts() (err error) {
 
 func (a *Agent) openFiles() error {
 	if a.cfg.DataDir == "" {
+		a.reportMemory()
 		a.id = a.cfg.NodeID
 		if a.id == "" {
 			a.id = uuid.NewString()
@@ -210,6 +211,7 @@ func (a *Agent) openDisk() error {
 	defer func(begun time.Time) { a.opened = time.Since(begun) }(time.Now())
 	var err error
 	if a.data == nil {
+		a.cfg.Node.InMemory = true
 		a.disk, err = runner.OpenMemoryWith(a.cfg.State, a.id)
 	} else {
 		a.verifier = &verifier{agent: a, started: time.Now()}

@@ -164,6 +164,7 @@ func (a *Agent) resolveAgain(log hclog.Logger, j Joining, wan bool) []netip.Addr
 // cluster.
 func (a *Agent) clusterStats(n *node.Node) map[string]string {
 	stats := map[string]string{"cluster_id": string(n.Cluster())}
+	a.addMemoryStats(n, stats)
 	add := func(key, item string) { stats[key] = strings.TrimPrefix(stats[key]+","+item, ",") }
 	for _, o := range n.OtherServers() {
 		add("other_clusters", fmt.Sprintf("%s@%s=%s", o.Name, o.Gossip.Addr(), o.Cluster))

@@ -35,6 +35,8 @@ type Config struct {
 	NodeID string
 	// DataDir has all of the agent's data; empty: nothing is kept (-dev).
 	DataDir string
+	// IgnoredDataDir is the data_dir that -dev has overruled, for the log and the doctor.
+	IgnoredDataDir string
 	// HideBootstrap tells that a server bootstraps only because of -dev. As in Consul, it then does not report that.
 	HideBootstrap bool
 	// State is the empty store for the state of a server without a DataDir; nil: a new one. Tests count its accesses.

@@ -58,6 +58,8 @@ type Config struct {
 	Expect    int
 	// AskFirst: before this server forms a cluster alone, the driver asks other members, and then calls FormCluster.
 	AskFirst bool
+	// InMemory: the driver keeps this server's log and state only until the process exits.
+	InMemory bool
 	// SetAside: this server has set damaged data aside. If it is empty, that may be all that is left of its cluster.
 	SetAside bool
 	// SpareState: a state that was set aside awaits its replacement, and would go with ErrDropState.

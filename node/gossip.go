@@ -42,12 +42,13 @@ const (
 	tagLost       = "lost" // the cluster whose data a client agent misses
 	tagRanges     = "vip"
 	tagTokens     = "tokens" // set if a server of a secondary datacenter is configured to replicate tokens
+	tagMemory     = "memory" // set if a server has no data directory
 	roleServer    = "consul"
 	roleClient    = "node"
 )
 
 // InternalTags are those that Consul's members lack, and that its clients are not shown.
-var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagLost, tagTokens}
+var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagLost, tagTokens, tagMemory}
 
 // tags describes the node to the others.
 func (c Config) tags() map[string]string {
@@ -71,6 +72,9 @@ func (c Config) tags() map[string]string {
 	}
 	if c.copiesACLs() && c.ACL.CopyTokens {
 		t[tagTokens] = "1"
+	}
+	if c.InMemory {
+		t[tagMemory] = "1"
 	}
 	if c.hasWAN() {
 		t[tagWANPort] = strconv.Itoa(int(c.WAN.Swim.Addr.Port()))
@@ -102,6 +106,7 @@ type serverInfo struct {
 	grpc, grpcTLS string // the ports of its gRPC API; empty: none
 	level         uint8  // see TagLevel
 	alone         bool   // it was told to form a cluster alone
+	inMemory      bool   // see tagMemory
 }
 
 // serverOf reads a member's tags, if it is a server of this datacenter.
@@ -129,7 +134,7 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 			Cluster: clusterid.ID(m.Tags[TagCluster]), Replaces: clusterid.ID(m.Tags[TagReplaces]),
 			Restored: m.Tags[TagRestored], Early: told < catalog.SinceWriteIDs},
 		Build: Release(m.Tags[tagBuild]), Expect: expect, level: told, alone: m.Tags[tagBootstrap] != "",
-		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS],
+		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS], inMemory: m.Tags[tagMemory] != "",
 	}, true
 }
 

@@ -65,6 +65,7 @@ func (p *pilot) Follow() { *p = pilot{timer: timer{never}, s: p.s, surplus: p.su
 
 // onConfiguration lets the removal of a replaced voter follow as soon as the promotion is committed.
 func (p *pilot) onConfiguration(st *raft.Status) {
+	p.s.reportMisplaced(st.Config)
 	if p.surplus.update(p.s, st.Config); p.auto != nil && p.surplus.count > 0 && st.ConfigCommitted {
 		p.by(p.s.n.now)
 	}
@@ -84,6 +85,9 @@ func (p *pilot) Tick(l duty.Leadership) {
 	config := p.config
 	config.CleanupDeadServers = config.CleanupDeadServers && p.stored // the stored settings may forbid the removal
 	d, ok := p.auto.Step(s.n.now, config, in)
+	if s.reportMisplaced(st.Config); !ok {
+		p.demoteMisplaced(st)
+	}
 	if !ok || d.Change.Type == raft.RemoveServer && !s.commitsWithout(st, d.Change.Server.ID, 1) {
 		return
 	}
@@ -108,7 +112,7 @@ func (p *pilot) promoteSuccessor() bool {
 	successors := false
 	for _, f := range p.facts(st).Facts {
 		m, ok := st.Config.Server(raft.ID(f.ID))
-		if !ok || m.Suffrage != raft.Nonvoter || f.Liveness != autopilot.Alive {
+		if !ok || m.Suffrage != raft.Nonvoter || f.Liveness != autopilot.Alive || f.StaysNonvoter {
 			continue
 		}
 		successors = true
@@ -175,7 +179,7 @@ func (p *pilot) facts(st raft.Status) autopilot.Input {
 	}
 	for _, info := range s.n.roster.all() {
 		f := autopilot.Facts{ID: info.ID, Name: info.Name, Version: info.Build, Address: string(info.Addr),
-			Liveness: liveness[info.State], LastContact: -1}
+			Liveness: liveness[info.State], LastContact: -1, StaysNonvoter: s.isMisplaced(st.Config, raft.ID(info.ID))}
 		if v, ok := followers[raft.ID(info.ID)]; ok && v.LastContact != 0 {
 			// A healthy follower answers every heartbeat, so a longer silence counts as a delay.
 			f.LastContact = max(0, s.n.now-v.LastContact-s.n.cfg.Raft.HeartbeatInterval)

@@ -50,6 +50,8 @@ type server struct {
 	follows      bool
 	followsSince time.Duration
 	trouble      Trouble
+
+	staysNonvoter bool
 }
 
 // New returns an autopilot that has seen nothing.
@@ -114,7 +116,7 @@ func (s *server) observe(now time.Duration, cfg Config, in *Input, m raft.Server
 	if follows := healthy(cfg, in, f); follows != s.follows {
 		s.follows, s.followsSince = follows, now
 	}
-	s.trouble = f.Trouble
+	s.trouble, s.staysNonvoter = f.Trouble, f.StaysNonvoter
 	liveness := f.Liveness
 	if f.Answers {
 		liveness = Alive
@@ -167,7 +169,7 @@ func (a *Autopilot) promote(now time.Duration, cfg Config, in *Input) (Decision,
 	for _, m := range in.Config.Servers {
 		s := a.servers[m.ID]
 		stable := s.follows && now-s.followsSince >= cfg.ServerStabilizationTime
-		if m.Suffrage == raft.Nonvoter && stable && !s.trouble.IsStuck() {
+		if m.Suffrage == raft.Nonvoter && stable && !s.trouble.IsStuck() && !s.staysNonvoter {
 			return Decision{raft.Change{Type: raft.AddVoter, Server: m}, "stable for the stabilization time"}, true
 		}
 	}

@@ -51,6 +51,17 @@ func TestPromotionAfterStabilization(t *testing.T) {
 	require.Len(t, a.Health().Servers, 4)
 }
 
+func TestServerThatStaysNonvoterIsPassedOver(t *testing.T) {
+	t.Parallel()
+	a, input := autopilot.New(), in("Abc", "")
+	input.Facts[1].StaysNonvoter = true
+	a.Step(0, config(), input)
+	d, ok := a.Step(time.Minute, config(), input)
+	require.True(t, ok)
+	require.Equal(t, raft.ID("c"), d.Change.Server.ID)
+	require.True(t, a.Health().Healthy)
+}
+
 func TestUnhealthyServersAreNotPromoted(t *testing.T) {
 	t.Parallel()
 	for name, spoil := range map[string]func(*autopilot.Facts){

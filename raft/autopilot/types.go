@@ -1,8 +1,8 @@
 // Package autopilot decides which nonvoter to promote and which dead server to remove, and reports how healthy the
 // servers are. It is pure: it decides, and its caller acts.
 //
-// Except for Input.Replaced, Input.BrokenLinks and Facts.Trouble, its rules are those of Consul's autopilot
-// (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
+// Except for Input.Replaced, Input.BrokenLinks, Facts.Trouble and Facts.StaysNonvoter, its rules are those of
+// Consul's autopilot (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
 package autopilot
 
 import "time"
@@ -80,6 +80,8 @@ type Facts struct {
 	LastTerm, LastIndex uint64
 	// Trouble is what heartbeats do not show. The leader's own counts too.
 	Trouble Trouble
+	// StaysNonvoter tells that the server must not be promoted, however healthy it is. A voter keeps its vote.
+	StaysNonvoter bool
 }
 
 // Health is the answer of /v1/operator/autopilot/health.

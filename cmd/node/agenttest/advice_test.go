@@ -67,6 +67,8 @@ var otherTopics = map[string]string{
 
 	"checks, whose remedy check_taken_test.go follows": "check-taken",
 
+	"-dev, whose remedies dev_test.go follows": "server-in-memory in-memory",
+
 	"the proxies": "proxy-rejects",
 	"the history": "history-short history-pattern history-off",
 }

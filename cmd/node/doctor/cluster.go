@@ -159,7 +159,7 @@ func closedServerPort(v *view) (out []string) {
 func stuckNonvoters(v *view) (out []string) {
 	for _, h := range v.health.Servers {
 		since := time.Since(h.StableSince)
-		if h.Voter || since < grace {
+		if h.Voter || since < grace || v.inMemory(h.Name) {
 			continue
 		}
 		state := "healthy"
@@ -176,7 +176,7 @@ func stuckNonvoters(v *view) (out []string) {
 // and fails without end is always about to get it.
 func evenVoters(v *view) []string {
 	for _, h := range v.health.Servers {
-		if !h.Voter && time.Since(h.StableSince) < grace && countVoters(v.raft.Servers) > 2 {
+		if !h.Voter && time.Since(h.StableSince) < grace && !v.inMemory(h.Name) && countVoters(v.raft.Servers) > 2 {
 			return nil
 		}
 	}

@@ -101,9 +101,9 @@ func (v *view) recovery() string {
 		"directory as DIR:" + command + peers
 }
 
-// survives tells whether a member is a live server that has the cluster's data.
+// survives tells whether a member is a live server that has the cluster's data in a directory.
 func (v *view) survives(m *member) bool {
-	if !m.server() || m.Status != alive {
+	if !m.server() || m.Status != alive || v.inMemory(m.Name) {
 		return false
 	}
 	if with := v.self.Stats["consul"]["servers_with_data"]; with != "" { // some servers have none

@@ -78,6 +78,7 @@ type self struct {
 		Server                                           bool
 	}
 	DebugConfig struct {
+		DevMode             bool
 		ACLsEnabled         bool
 		ACLResolverSettings struct{ ACLDefaultPolicy string }
 		AdvertiseAddrLAN    string
