@@ -33,6 +33,8 @@ type (
 	Testimony duty.Testimony
 	// Finding is what a Testimony says about one agent.
 	Finding = duty.Finding
+	// Visit is what the driver has found at an agent's address. It yields a Finding.
+	Visit = duty.Visit
 )
 
 const Vouched, Silent, Ended = duty.Vouched, duty.Silent, duty.Ended

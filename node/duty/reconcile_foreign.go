@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"concord/catalog"
@@ -44,13 +45,40 @@ type Testimony struct {
 type Finding uint8
 
 const (
-	// Vouched: the agent itself, or a witness, reports that it is alive.
+	// Vouched: the agent itself, or a witness, reports that it is alive in this pool.
 	Vouched Finding = iota + 1
-	// Silent: no witness does, and nothing responds at its address.
+	// Silent: no witness does, and nothing at its address gives a response that this server can read.
 	Silent
-	// Ended: the same, but its machine responds.
+	// Ended: no witness does, and its machine responds without it.
 	Ended
 )
+
+// Visit is what a server has found at the gossip address of a member of the foreign pool.
+type Visit struct {
+	// Responded is set if the machine has responded, perhaps by refusing the connection. Unreadable is set if the
+	// response has another gossip key.
+	Responded, Unreadable bool
+	// Listed is set if the response is a member list in which the name is alive in this datacenter, there with ID.
+	Listed bool
+	ID     string
+	// OtherCluster is set if that list has a live server of another cluster, and no live server of this cluster.
+	OtherCluster bool
+	// InTouch is set if that list has a second live member of this pool.
+	InTouch bool
+}
+
+// Finding decides whether a visit has found this pool's member m. If another foreign agent has responded as a witness,
+// this server's gossip key is right. Otherwise it may be wrong, and then all agents would seem to be gone.
+func (v Visit) Finding(m swim.Member, witnessed bool) Finding {
+	left, sameID := m.State == swim.StateLeft, m.ID == "" || v.ID == "" || strings.EqualFold(m.ID, v.ID)
+	switch {
+	case v.Listed && sameID && !v.OtherCluster && (!left || v.InTouch), v.Unreadable && !left && !witnessed:
+		return Vouched
+	case v.Unreadable || !v.Responded:
+		return Silent
+	}
+	return Ended
+}
 
 const (
 	// meetTime is how long an agent of the catalog may be unknown to the pool before the leader asks for it.

@@ -44,6 +44,34 @@ func TestWhichSuspicionsAreConfirmed(t *testing.T) {
 	}
 }
 
+func TestAVisitVouchesOnlyForAMemberOfThisPool(t *testing.T) {
+	t.Parallel()
+	const unmet, dead, left = swim.State(0), swim.StateDead, swim.StateLeft
+	otherKey := Visit{Responded: true, Unreadable: true}
+	for name, x := range map[string]struct {
+		visit     Visit
+		state     swim.State
+		witnessed bool
+		want      Finding
+	}{
+		"no response":                   {Visit{}, dead, true, Silent},
+		"refused":                       {Visit{Responded: true}, dead, false, Ended},
+		"it has forgotten the pool":     {Visit{Responded: true, Listed: true, ID: "a"}, dead, true, Vouched},
+		"its ID has capitals":           {Visit{Responded: true, Listed: true, ID: "A"}, unmet, true, Vouched},
+		"it has no ID":                  {Visit{Responded: true, Listed: true}, dead, true, Vouched},
+		"a namesake":                    {Visit{Responded: true, Listed: true, ID: "b"}, dead, false, Ended},
+		"it has moved":                  {Visit{Responded: true, Listed: true, ID: "a", OtherCluster: true}, dead, false, Ended},
+		"it has left, and is alone":     {Visit{Responded: true, Listed: true, ID: "a"}, left, false, Ended},
+		"it has left, and rejoined":     {Visit{Responded: true, Listed: true, ID: "a", InTouch: true}, left, true, Vouched},
+		"its key is wrong":              {otherKey, dead, true, Silent},
+		"it has left for another key":   {otherKey, left, false, Silent},
+		"the server's key may be wrong": {otherKey, unmet, false, Vouched},
+	} {
+		m := swim.Member{Update: swim.Update{Name: "c0", ID: "a", State: x.state}}
+		require.Equal(t, x.want, x.visit.Finding(m, x.witnessed), name)
+	}
+}
+
 // A pass that asks witnesses comes again after askTimeout, which is 15s.
 func TestPassGivesEachNameToOnePool(t *testing.T) {
 	t.Parallel()

@@ -67,6 +67,40 @@ func TestAllowedNetworks(t *testing.T) {
 	require.Equal(t, node.Ended, m.pool.testify([]swim.Member{restored}).Findings["outside"])
 }
 
+func TestWhatAVisitFinds(t *testing.T) {
+	t.Parallel()
+	p := lonely().pool
+	member := func(name string, state swim.State) swim.Member {
+		return swim.Member{Update: swim.Update{Name: name, ID: name, State: state}}
+	}
+	p.view.Store(&view{servers: []swim.Member{member("ours", swim.StateAlive)},
+		agents: []swim.Member{member("failed", swim.StateDead), member("left", swim.StateLeft)}})
+	listed := func(name string, state memberlist.NodeStateType, tags ...string) peer {
+		return peerOf(&memberlist.Node{Name: name, State: state, Meta: meta(append([]string{tagID, name}, tags...)...)})
+	}
+	const alive = memberlist.StateAlive
+	it, theirs := listed("it", alive), listed("theirs", alive, tagRole, roleServer)
+	ours := listed("ours", alive, tagRole, roleServer, tagConcord, "ours")
+	for name, x := range map[string]struct {
+		others                []peer
+		otherCluster, inTouch bool
+	}{
+		"alone":                       {},
+		"with a server of others":     {[]peer{theirs}, true, false},
+		"that server has failed":      {[]peer{listed("theirs", memberlist.StateDead, tagRole, roleServer)}, false, false},
+		"with servers of both":        {[]peer{theirs, ours}, false, true},
+		"with an unheard agent":       {[]peer{listed("failed", alive)}, false, true},
+		"with that agent's namesake":  {[]peer{listed("failed", alive, tagID, "other")}, false, false},
+		"with an agent that has left": {[]peer{listed("left", alive)}, false, false},
+	} {
+		require.Equal(t, node.Visit{Responded: true, Listed: true, ID: "it", OtherCluster: x.otherCluster, InTouch: x.inTouch},
+			p.visitOf("it", report{spoke: true, peers: append(x.others, it)}), name)
+	}
+	abroad := []peer{listed("it", alive, tagDatacenter, "dc2")}
+	require.Equal(t, node.Visit{Responded: true}, p.visitOf("it", report{spoke: true, peers: abroad}))
+	require.Equal(t, node.Visit{Responded: true, Unreadable: true}, p.visitOf("it", report{spoke: true}))
+}
+
 func FuzzTags(f *testing.F) {
 	f.Add(meta(tagRole, roleServer), []byte{127, 0, 0, 1})
 	f.Add([]byte{tagsFollow, 0xdf, 0x7f, 0xff, 0xff, 0xff}, []byte{1})

@@ -108,6 +108,16 @@ type view struct {
 
 func (v *view) hasAgents() bool { return slices.ContainsFunc(v.agents, isLive) }
 
+// stateOf is the state that another member's peer has in this pool; 0: it is no member here.
+func (v *view) stateOf(o peer) swim.State {
+	for _, members := range [][]swim.Member{v.servers, v.agents} {
+		if m, found := named(members, o.name); found && m.ID == o.tags[tagID] {
+			return m.State
+		}
+	}
+	return 0
+}
+
 func isLive(m swim.Member) bool { return m.State.IsLive() }
 func isGone(m swim.Member) bool { return !m.State.IsLive() }
 

@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -19,8 +18,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"concord/internal/socketerr"
-	"concord/node"
-	"concord/swim"
 	"concord/transport/network"
 )
 
@@ -57,11 +54,6 @@ type report struct {
 	// spoke tells that something has answered. It may have another key. ended tells that the machine has, but that no
 	// member of Serf listens there.
 	spoke, ended bool
-}
-
-// has tells whether the member takes an agent for alive.
-func (r *report) has(name string) bool {
-	return slices.ContainsFunc(r.peers, func(o peer) bool { return o.name == name && o.alive() })
 }
 
 // dialTime bounds how long a scout waits for a connection, scoutTime how long it takes in all.
@@ -203,61 +195,6 @@ func each[T, R any](items []T, f func(T) R) []R {
 func some[T any](items []T, n int) []T {
 	rand.Shuffle(len(items), func(i, j int) { items[i], items[j] = items[j], items[i] })
 	return items[:min(n, len(items))]
-}
-
-// maxWitnesses is how many agents are asked, and how many servers.
-const maxWitnesses = 4
-
-// testify finds out whether agents are gone. It asks them after the witnesses: these may have believed this server just
-// when a partition ended, and then the agents answer, too.
-func (p *Pool) testify(asked []swim.Member) *node.Testimony {
-	v, t := p.view.Load(), &node.Testimony{Findings: map[string]node.Finding{}}
-	servers := slices.DeleteFunc(slices.Clone(v.servers), func(m swim.Member) bool { return m.Name == p.cfg.Name })
-	agents := slices.DeleteFunc(slices.Clone(v.agents), func(m swim.Member) bool { return m.State != swim.StateAlive })
-	witnesses := append(some(servers, maxWitnesses), some(agents, maxWitnesses)...)
-	alive := map[string]netip.AddrPort{}
-	for i, r := range each(witnesses, func(m swim.Member) report { return p.scout(m.Addr) }) {
-		if w := witnesses[i]; r.has(w.Name) {
-			t.Server = t.Server || w.Tags[tagRole] == roleServer
-			t.Agent = t.Agent || w.Tags[tagRole] != roleServer
-		}
-		for _, o := range r.peers {
-			if o.alive() {
-				alive[o.name] = witnesses[i].Addr
-			}
-		}
-	}
-	for i, found := range each(asked, func(m swim.Member) node.Finding {
-		if m.Addr.Addr().IsValid() && !p.allows(m.Addr) { // a snapshot has brought its node, and it will never be a member
-			return node.Ended
-		}
-		if witness, vouched := alive[m.Name]; vouched {
-			p.hint(witness)
-			return node.Vouched
-		}
-		return p.visit(m)
-	}) {
-		t.Findings[asked[i].Name] = found
-	}
-	return t
-}
-
-// visit asks an agent itself.
-func (p *Pool) visit(m swim.Member) node.Finding {
-	addr := p.withPort(m.Addr)
-	if !addr.IsValid() {
-		return node.Silent
-	}
-	switch r := p.scout(addr); {
-	case r.has(m.Name):
-		p.hint(addr)
-		return node.Vouched
-	case r.spoke && r.peers == nil: // it has another key, so it may be the agent
-		return node.Vouched
-	case r.spoke || r.ended:
-		return node.Ended
-	}
-	return node.Silent
 }
 
 // withPort completes an address of the catalog. As a rule, all agents gossip at the same port.

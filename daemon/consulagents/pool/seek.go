@@ -16,6 +16,7 @@ import (
 
 	"concord/internal/sleep"
 	"concord/node"
+	"concord/node/forward"
 	"concord/swim"
 )
 
@@ -31,8 +32,21 @@ const (
 	maxNoted = 32
 )
 
-// errMixed is wrapped by the refusal of a pool that has servers of another cluster.
-var errMixed = errors.New("stop all servers of the other cluster first, or their agents would use both")
+// mixed is the refusal of a pool that has a live server of another cluster.
+type mixed struct {
+	server peer
+	pool   []peer           // as the seed lists it; nil: this server's own
+	retry  []netip.AddrPort // where the next search finds out whether that is still so
+}
+
+func (e *mixed) Error() string {
+	kind := "Consul"
+	if _, concord := e.server.tags[tagConcord]; concord {
+		kind = "another Concord cluster"
+	}
+	return fmt.Sprintf("the pool has a server of %s, %q at %s: "+
+		"stop all servers of the other cluster first, or their agents would use both", kind, e.server.name, e.server.addr)
+}
 
 // seek looks for members that this server should know and does not.
 func (p *Pool) seek() {
@@ -66,6 +80,7 @@ func (p *Pool) round() error {
 	if refusal == nil {
 		refusal = p.joinSeeds(hints)
 	}
+	p.retryLater(refusal)
 	p.mu.Lock()
 	p.refusal = refusal
 	p.mu.Unlock()
@@ -112,33 +127,40 @@ func (p *Pool) joinSeeds(hints []netip.AddrPort) error {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, lookupTime)
 	defer cancel()
-	sources := []func() []netip.AddrPort{ // side by side, since the last two may take long
-		func() []netip.AddrPort { return hints },
-		func() []netip.AddrPort { return servers },
-		func() []netip.AddrPort { return remembered },
-		func() []netip.AddrPort {
+	type source struct {
+		seeds func() []netip.AddrPort
+		past  bool // its addresses were those of agents, and may have changed hands
+	}
+	sources := []source{ // side by side, since the last two may take long
+		{seeds: func() []netip.AddrPort { return hints }},
+		{seeds: func() []netip.AddrPort { return servers }},
+		{past: true, seeds: func() []netip.AddrPort { return remembered }},
+		{past: true, seeds: func() []netip.AddrPort {
 			nodes, _ := p.server.Marked(ctx) // the next search asks again
 			for _, m := range slices.DeleteFunc(nodes, func(m swim.Member) bool { return named[m.Name] }) {
 				marked = append(marked, p.withPort(m.Addr))
 			}
 			return marked
-		},
-		func() []netip.AddrPort {
+		}},
+		{seeds: func() []netip.AddrPort {
 			if v.hasAgents() {
 				return nil
 			}
 			return p.server.RetryJoin(ctx)
-		},
+		}},
 	}
 	for _, addr := range hints { // a member may know better than this server
 		delete(known, addr)
 	}
-	errs := each(sources, func(source func() []netip.AddrPort) []error {
-		seeds := slices.DeleteFunc(source(), func(a netip.AddrPort) bool { return known[a] || !a.IsValid() })
-		return each(some(seeds, maxSeeds), p.Join)
+	errs := each(sources, func(s source) []error {
+		seeds := slices.DeleteFunc(s.seeds(), func(a netip.AddrPort) bool { return known[a] || !a.IsValid() })
+		return each(some(seeds, maxSeeds), func(addr netip.AddrPort) error { return p.join(addr, s.past) })
 	})
+	joined := p.member.Load().look()
+	shared := func(o peer) bool { return o.alive() && joined.stateOf(o).IsLive() }
 	for _, err := range slices.Concat(errs...) {
-		if errors.Is(err, errMixed) {
+		// Once this server has found its agents, a pool that shares no member with theirs is just another cluster.
+		if e, ok := errors.AsType[*mixed](err); ok && (!joined.hasAgents() || slices.ContainsFunc(e.pool, shared)) {
 			return err
 		}
 	}
@@ -147,6 +169,23 @@ func (p *Pool) joinSeeds(hints []netip.AddrPort) error {
 
 // Join joins the pool of the member at an address, unless that has a live server of another cluster.
 func (p *Pool) Join(addr netip.AddrPort) error {
+	err := p.join(addr, false)
+	p.retryLater(err)
+	return err
+}
+
+// retryLater lets the next search check a refusal again.
+func (p *Pool) retryLater(err error) {
+	if e, ok := errors.AsType[*mixed](err); ok {
+		for _, addr := range e.retry {
+			p.hint(addr)
+		}
+	}
+}
+
+// join is Join for a seed. At an agent's past address there may be an agent that has left, and runs alone or in another
+// cluster. That seed is skipped: it is neither pulled back, nor does it keep this server out.
+func (p *Pool) join(addr netip.AddrPort, past bool) error {
 	r := p.scout(addr)
 	if r.err != nil {
 		if r.spoke {
@@ -159,9 +198,13 @@ func (p *Pool) Join(addr netip.AddrPort) error {
 			return fmt.Errorf("the member at that address belongs to datacenter %q", dc)
 		}
 	}
-	if err := p.vet(slices.DeleteFunc(r.peers, func(o peer) bool { return !p.isStranger(o) })); err != nil {
-		p.hint(addr) // to try again there
-		return err
+	err := p.vet(slices.DeleteFunc(slices.Clone(r.peers), func(o peer) bool { return !p.isStranger(o) }))
+	if past && (err != nil || len(r.peers) == 1) && !p.expectsAny(r.peers) {
+		return nil
+	}
+	if e, ok := errors.AsType[*mixed](err); ok {
+		e.pool, e.retry = r.peers, append(e.retry, addr)
+		return e
 	}
 	if err := p.enter(); err != nil {
 		return err
@@ -172,8 +215,26 @@ func (p *Pool) Join(addr netip.AddrPort) error {
 	if m == nil {
 		return errOutside
 	}
-	_, err := m.Join([]string{addr.String()}, false) // with the old events, so that none is relayed again
+	_, err = m.Join([]string{addr.String()}, false) // with the old events, so that none is relayed again
 	return err
+}
+
+// expectsAny tells whether the catalog has the node of a live peer that has not left. An old state may lack the leave.
+func (p *Pool) expectsAny(peers []peer) bool {
+	if p.server.StateAge() > forward.CurrentAge {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, lookupTime)
+	defer cancel()
+	nodes, _ := p.server.Marked(ctx) // the next search asks again
+	v, ids := p.view.Load(), make(map[string]string, len(nodes))
+	for _, m := range nodes {
+		ids[m.Name] = m.ID
+	}
+	return slices.ContainsFunc(peers, func(o peer) bool {
+		id, marked := ids[o.name]
+		return marked && (id == "" || strings.EqualFold(id, o.tags[tagID])) && o.alive() && v.stateOf(o) != swim.StateLeft
+	})
 }
 
 var errOutside = errors.New("this server is not in the gossip pool of the Consul agents")
@@ -197,14 +258,10 @@ func (p *Pool) vet(strangers []peer) error {
 		if !there && (r.peers != nil || r.ended) {
 			return nil
 		}
-		kind := "Consul"
-		if _, concord := o.tags[tagConcord]; concord {
-			kind = "another Concord cluster"
-		}
 		if there {
-			p.hint(o.addr)
+			return &mixed{server: o, retry: []netip.AddrPort{o.addr}}
 		}
-		return fmt.Errorf("the pool has a server of %s, %q at %s: %w", kind, o.name, o.addr, errMixed)
+		return &mixed{server: o}
 	})...)
 }
 
