@@ -10,13 +10,14 @@ import (
 // foreignSuite tests servers beside Consul's own client agents. It runs beside the default suite.
 //
 // Promise: the services of Consul's agents stay in the catalog while these agents run, also if servers do not hear
-// their pool. In the end, the catalog says of each agent whether it runs.
+// their pool. In the end, the catalog says of each agent whether it runs in this cluster.
 //
 // Workloads: a model of Consul's agents, and of what each server hears of them (suite_foreign_pool.go).
 //
 // Faults:
-//   - deaf: the leader, any server or all servers stop hearing the pool, in one of four ways.
-//   - foreign-ends: one of Consul's agents is killed, loses its machine or leaves, for a while or for good.
+//   - deaf: the leader, any server or all servers stop hearing the pool, in one of five ways, such as a wrong key.
+//   - foreign-ends: one of Consul's agents is killed, loses its machine or leaves, for a while or for good. It may
+//     start again at once outside the pool: with another key, in another cluster, alone, or with another ID.
 //   - switch-agent: a host changes from Concord's agent to Consul's, and back.
 //
 // Checks: "foreign agents" sees each committed command (invariants.Foreign).
@@ -91,10 +92,16 @@ func (n *nemesis) foreignEnds(r *prng.Rand) string {
 		return ""
 	}
 	x.set(a, foreignKilled+foreignState(r.IntN(3)))
-	if r.Chance(3, 4) {
+	if a.state != foreignDark && r.Chance(2, 3) {
+		a.successor = hasOtherKey + successor(r.IntN(int(isNamesake)))
+		if a.successor == runsAlone && a.state != foreignLeft { // Serf reconnects to a failed member
+			a.successor = noSuccessor
+		}
+	}
+	if r.Chance(2, 3) {
 		n.lasts(r, second, 20*second, func() { x.set(a, foreignRuns) })
 	}
-	return fmt.Sprintf("%s (%d)", a.member.Name, a.state)
+	return fmt.Sprintf("%s (%d, %d)", a.member.Name, a.state, a.successor)
 }
 
 // switchAgent lets a host change to Consul's agent, and back.

@@ -26,9 +26,10 @@ type foreignPool struct {
 }
 
 type foreignAgent struct {
-	member swim.Member
-	state  foreignState
-	host   *Host // that runs Concord's agent in turns with this one; nil: none does
+	member    swim.Member
+	state     foreignState
+	successor successor
+	host      *Host // that runs Concord's agent in turns with this one; nil: none does
 }
 
 type foreignState uint8
@@ -40,6 +41,17 @@ const (
 	foreignLeft
 )
 
+// successor is what listens at the address of an agent that is no longer a member of this pool.
+type successor uint8
+
+const (
+	noSuccessor    successor = iota
+	hasOtherKey              // by mistake, or that of its new cluster
+	inOtherCluster           // with the same datacenter and key
+	runsAlone
+	isNamesake // it runs alone, with another ID
+)
+
 // hearing is how a server gets on with the pool.
 type hearing uint8
 
@@ -48,6 +60,7 @@ const (
 	hearsNothing         // not even other servers
 	hearsServers         // but no agent
 	isRejected           // the same, and a firewall refuses its connections
+	hasWrongKey          // it reads only the servers that have the same wrong key
 	isOff                // consul_agents = false
 )
 
@@ -108,7 +121,7 @@ func (x *foreignPool) start() {
 func (x *foreignPool) stop() {} // the pool goes on in a cluster at rest
 
 func (x *foreignPool) set(a *foreignAgent, state foreignState) {
-	if a.state = state; state == foreignRuns {
+	if a.state, a.successor = state, noSuccessor; state == foreignRuns {
 		x.invariant.Runs(a.member.Name, x.w.Now())
 	} else {
 		x.invariant.Ends(a.member.Name)
@@ -200,23 +213,37 @@ func (x *foreignPool) testify(h *Host, asked []swim.Member) *node.Testimony {
 	var witnesses []*ear
 	for o, other := range x.ears {
 		if o != h && o.state == hostUp && other.epoch == o.epoch && now >= other.joined+2*second &&
-			e.hearing != hearsNothing && other.hearing != hearsNothing {
+			e.hearing != hearsNothing && other.hearing != hearsNothing &&
+			(e.hearing == hasWrongKey) == (other.hearing == hasWrongKey) {
 			t.Server, witnesses = true, append(witnesses, other)
 		}
 	}
 	for _, m := range asked {
 		i := slices.IndexFunc(x.agents, func(a *foreignAgent) bool { return a.member.Name == m.Name })
-		found, a := node.Silent, x.agents[i]
-		switch {
-		case slices.ContainsFunc(witnesses, func(o *ear) bool { return o.view[m.Name] == swim.StateAlive }),
-			e.hearing == hearsAll && a.state == foreignRuns:
-			found = node.Vouched
-		case e.hearing == isRejected, e.hearing == hearsAll && a.state != foreignDark:
-			found = node.Ended
+		t.Findings[m.Name] = node.Vouched
+		if !slices.ContainsFunc(witnesses, func(o *ear) bool { return o.view[m.Name] == swim.StateAlive }) {
+			t.Findings[m.Name] = e.visit(x.agents[i]).Finding(m, t.Agent)
 		}
-		t.Findings[m.Name] = found
 	}
 	return t
+}
+
+// visit is what a server finds at an agent's address. The product decides what follows from it.
+func (e *ear) visit(a *foreignAgent) node.Visit {
+	switch {
+	case e.hearing == isRejected:
+		return node.Visit{Responded: true}
+	case e.hearing != hearsAll && e.hearing != hasWrongKey, a.state == foreignDark:
+		return node.Visit{}
+	case a.state != foreignRuns && a.successor == noSuccessor:
+		return node.Visit{Responded: true}
+	case e.hearing == hasWrongKey, a.successor == hasOtherKey:
+		return node.Visit{Responded: true, Unreadable: true}
+	case a.successor == isNamesake:
+		return node.Visit{Responded: true, Listed: true, ID: "ffffffff-0000-4000-8000-000000000000"}
+	}
+	return node.Visit{Responded: true, Listed: true, ID: a.member.ID, OtherCluster: a.successor == inOtherCluster,
+		InTouch: a.state == foreignRuns}
 }
 
 // committed tells the invariant of a command, once.
