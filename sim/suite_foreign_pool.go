@@ -220,10 +220,16 @@ func (x *foreignPool) testify(h *Host, asked []swim.Member) *node.Testimony {
 	}
 	for _, m := range asked {
 		i := slices.IndexFunc(x.agents, func(a *foreignAgent) bool { return a.member.Name == m.Name })
-		t.Findings[m.Name] = node.Vouched
+		found, a := node.Vouched, x.agents[i]
 		if !slices.ContainsFunc(witnesses, func(o *ear) bool { return o.view[m.Name] == swim.StateAlive }) {
-			t.Findings[m.Name] = e.visit(x.agents[i]).Finding(m, t.Agent)
+			visit := e.visit(a)
+			found = visit.Finding(m, t.Agent)
+			// A known limit: a server that has missed the leave takes the agent for cut off, and joins it.
+			if found == node.Vouched && visit.Listed && a.successor == runsAlone && m.State != swim.StateLeft {
+				x.set(a, foreignRuns)
+			}
 		}
+		t.Findings[m.Name] = found
 	}
 	return t
 }
