@@ -12,6 +12,7 @@ import (
 
 	"concord/catalog"
 	tc "concord/internal/testcluster"
+	"concord/internal/tier"
 )
 
 // These tests restart one of Consul's agents outside the pool, at the same address and with the same node ID.
@@ -27,10 +28,24 @@ func TestAgentWithAWrongKeyFails(t *testing.T) {
 	e.startServers(1, config{"consul_agents": true, "retry_join": nil})
 	clients := e.startClients(e.servers[0], 2)
 	e.awaitServers("all know each other", 0, clients...)
-	defer e.guard(clients[0])()
+	stop := e.guard(clients[0])
 	clients[1].Kill()
 	e.restartOutside(clients[1], 11, config{"encrypt": newKey})
 	e.awaitWeb(e.servers[0], "only the other agent is served", 0, clients[0])
+	if !tier.Search {
+		return
+	}
+
+	// Without a witness the wrong key may be the server's, so the operator has to decide.
+	clients[0].Kill()
+	e.restartOutside(clients[0], 10, config{"encrypt": newKey})
+	e.await("the pool has given the last agent up", 0, func() bool {
+		return memberAt(e.servers[0], clients[0].Name).Status == failed
+	})
+	e.awaitLog(e.servers[0], "no other agent confirms it")
+	stop()
+	e.run(e.servers[0], "force-leave", clients[0].Name)
+	e.awaitWeb(e.servers[0], "it is removed", 0)
 }
 
 // The server still has the address of the last agent in its data directory.
