@@ -52,6 +52,8 @@ type topology struct {
 	Downstreams      []*neighbour
 	FilteredByACLs   bool
 	DefaultAllow     *bool `json:",omitempty"` // with ?verdict: whether services may connect if no intention matches
+	// RemoteDownstreams, with ?verdict, are the services here that call a service of this name in another datacenter.
+	RemoteDownstreams map[string][]*neighbour `json:",omitempty"`
 }
 
 // uiTopology shows which services a service calls, and which call it.
@@ -126,7 +128,7 @@ func (s *neighbourFinder) called(name, why string) { s.add(&s.out.Downstreams, n
 
 // add adds a neighbour, unless it is there already. Without a reason, it is one only if intentions let it.
 func (s *neighbourFinder) add(to *[]*neighbour, name, source, destination, why string) {
-	known := func(n *neighbour) bool { return strings.EqualFold(n.Name, name) }
+	known := func(n *neighbour) bool { return strings.EqualFold(n.Name, name) && !s.isRemote(n.Datacenter) }
 	about := s.services[name]
 	switch {
 	case slices.ContainsFunc(*to, known):
@@ -188,8 +190,10 @@ func (s *neighbourFinder) proxies(all []*catalog.CheckServiceNode) error {
 func (s *neighbourFinder) upstream(caller string, u *catalog.Upstream) error {
 	switch {
 	case u.DestinationType == "prepared_query" || u.DestinationPeer != "":
+	case s.isRemote(u.Datacenter):
+		return s.acrossDatacenters(caller, u)
 	case strings.EqualFold(caller, s.of) && s.services[u.DestinationName] == nil:
-		return s.remoteUpstream(u)
+		return s.absentUpstream(u)
 	case strings.EqualFold(caller, s.of):
 		s.calls(u.DestinationName, byRegistration)
 	case strings.EqualFold(u.DestinationName, s.of) && s.out.Protocol != "": // no proxy calls an ingress gateway
@@ -198,24 +202,64 @@ func (s *neighbourFinder) upstream(caller string, u *catalog.Upstream) error {
 	return nil
 }
 
-// remoteUpstream takes in an upstream without instances here. Configuration entries may lead from its name to other
+func (s *neighbourFinder) isRemote(dc string) bool {
+	return dc != "" && !strings.EqualFold(dc, s.q.call.Datacenter())
+}
+
+// acrossDatacenters takes in an upstream in another datacenter. Only that datacenter knows its instances, and a service
+// of the same name here is not meant.
+func (s *neighbourFinder) acrossDatacenters(caller string, u *catalog.Upstream) error {
+	if s.q.has("verdict") && strings.EqualFold(u.DestinationName, s.of) && s.services[caller] != nil {
+		if s.out.RemoteDownstreams == nil {
+			s.out.RemoteDownstreams = map[string][]*neighbour{}
+		}
+		callers := s.out.RemoteDownstreams[u.Datacenter]
+		s.add(&callers, caller, caller, s.of, byRegistration)
+		s.out.RemoteDownstreams[u.Datacenter] = callers
+	}
+	known := func(n *neighbour) bool {
+		return strings.EqualFold(n.Name, u.DestinationName) && strings.EqualFold(n.Datacenter, u.Datacenter)
+	}
+	if !strings.EqualFold(caller, s.of) || slices.ContainsFunc(s.out.Upstreams, known) {
+		return nil
+	}
+	if chain, err := s.visibleChain(u.DestinationName); chain == nil {
+		return err
+	}
+	n := &neighbour{relatedService: related(&uiService{Name: u.DestinationName, Datacenter: u.Datacenter}),
+		Source: byRegistration}
+	n.setIntention(s.intentions, s.of, u.DestinationName, s.q.api.cfg.OpenMesh())
+	s.out.Upstreams = append(s.out.Upstreams, n)
+	return nil
+}
+
+// visibleChain returns the discovery chain of a neighbour; nil: the client may not see that neighbour.
+func (s *neighbourFinder) visibleChain(name string) (*catalog.CompiledChain, error) {
+	resp := s.q.call.Query(&catalog.ChainQuery{Service: name, Datacenter: s.q.call.Datacenter()})
+	if resp.Code == wire.Denied {
+		s.out.FilteredByACLs = true
+		return nil, nil
+	}
+	v, err := s.q.call.ValueOf(resp)
+	if err != nil {
+		return nil, err
+	}
+	return v.(*catalog.CompiledChain), nil
+}
+
+// absentUpstream takes in an upstream without instances here. Configuration entries may lead from its name to other
 // services.
-func (s *neighbourFinder) remoteUpstream(u *catalog.Upstream) error {
+func (s *neighbourFinder) absentUpstream(u *catalog.Upstream) error {
 	if s.absent[u.DestinationName] {
 		return nil
 	}
 	s.absent[u.DestinationName] = true
-	resp := s.q.call.Query(&catalog.ChainQuery{Service: u.DestinationName, Datacenter: s.q.call.Datacenter()})
-	if resp.Code == wire.Denied { // a neighbour that the client may not see is left out
-		s.out.FilteredByACLs = true
-		return nil
-	}
-	v, err := s.q.call.ValueOf(resp)
-	if err != nil {
+	compiled, err := s.visibleChain(u.DestinationName)
+	if compiled == nil {
 		return err
 	}
 	why := byRegistration
-	if chain, err := v.(*catalog.CompiledChain).Unfold(); err == nil && !chain.Default {
+	if chain, err := compiled.Unfold(); err == nil && !chain.Default {
 		why = byRouting
 	}
 	s.calls(u.DestinationName, why)

@@ -31,7 +31,8 @@ func (f *meshFake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	proxy := func(of, mode string, upstreams ...string) *catalog.NodeService {
 		c := catalog.ProxyConfig{DestinationServiceName: of, Mode: mode}
 		for _, name := range upstreams {
-			c.Upstreams = append(c.Upstreams, catalog.Upstream{DestinationName: name})
+			name, dc, _ := strings.Cut(name, "@")
+			c.Upstreams = append(c.Upstreams, catalog.Upstream{DestinationName: name, Datacenter: dc})
 		}
 		return service(of+"-proxy", catalog.KindProxy, c)
 	}
@@ -42,8 +43,9 @@ func (f *meshFake) Do(_ context.Context, req *wire.Request) *wire.Response {
 			service("edge", catalog.KindIngressGateway, catalog.ProxyConfig{}),
 			service("door", catalog.KindAPIGateway, catalog.ProxyConfig{}),
 			proxy("api", "transparent"), proxy("web", "transparent"),
-			proxy("web", "", "redis", "split", "split"), proxy("redis", "")}}
-		for _, name := range []string{"api", "web", "redis", "legacy"} {
+			proxy("web", "", "redis", "split", "split"), proxy("redis", ""),
+			proxy("front", "", "store@dc2", "store@dc1", "store@dc2", "ledger@dc2", "legacy@dc2")}}
+		for _, name := range []string{"api", "web", "redis", "legacy", "front", "store"} {
 			o.Services = append(o.Services, service(name, "", catalog.ProxyConfig{}))
 		}
 		v = []*catalog.NodeOverview{o}
@@ -94,6 +96,30 @@ func TestSurroundings(t *testing.T) {
 		}
 		require.Equal(t, want, strings.Join(says, ", "), service)
 	}
+}
+
+// An upstream in another datacenter is not the service of that name here.
+func TestUpstreamsInOtherDatacenters(t *testing.T) {
+	t.Parallel()
+	type service struct {
+		Name, Datacenter string
+		InstanceCount    int
+	}
+	type topology struct {
+		Upstreams, Downstreams []service
+		RemoteDownstreams      map[string][]service
+	}
+	read := func(name string) (found topology) {
+		cfg := Config{Config: endpoint.Config{Datacenter: "dc1"}}
+		w := serveFor(t.Context(), cfg, &meshFake{}, "GET", "/v1/internal/ui/service-topology/"+name+"?kind=&verdict", "")
+		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &found), w.Body)
+		return found
+	}
+	require.Equal(t, []service{{"store", "dc2", 0}, {"store", "dc1", 1}, {"ledger", "dc2", 0}, {"legacy", "dc2", 0}},
+		read("front").Upstreams)
+	legacy := read("legacy")
+	require.Empty(t, legacy.Downstreams)
+	require.Equal(t, map[string][]service{"dc2": {{"front", "dc1", 1}}}, legacy.RemoteDownstreams)
 }
 
 func TestTopologyNamesTheDefaultPolicy(t *testing.T) {
