@@ -99,6 +99,9 @@ func authorizeToken(q *request) (any, error) {
 		if q.has("read-all") && need.Access == acl.Read {
 			out[i].Allow = rights.ReadsAll(need.Resource, p.Segment)
 		}
+		if q.has("any") {
+			out[i].Allow = rights.NeedAny(need.Resource, need.Access) == nil
+		}
 	}
 	return out, nil
 }

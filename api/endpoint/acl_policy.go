@@ -35,7 +35,13 @@ func readPolicy(q *request) (any, error) {
 	if err := checkID("policy", q.Arg); err != nil {
 		return nil, q.lookupError(err)
 	}
-	return lookup[catalog.Policy](q, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
+	p, err := lookup[catalog.Policy](q, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
+	if err != nil || !q.has("canonical") {
+		return p, err
+	}
+	canonical := *p // other requests share the answer
+	canonical.Rules = p.Compiled.String()
+	return &canonical, nil
 }
 
 func readPolicyByName(q *request) (any, error) {

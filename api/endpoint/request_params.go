@@ -32,6 +32,8 @@ var parameters = map[string]parameter{
 	"accessor":   {"text", "only changes by the token with this accessor ID, or its first 8 or more characters", 0},
 	"acquire":    {"session", "acquire the lock on the key for this session", 0},
 	"address":    {"text", "the server's address, instead of its ID", 0},
+	"any":        {"flag", "allow a permission if the token has it for at least one name, whatever `Segment` says", 0},
+	"canonical":  {"flag", "return the rules as the servers read them: merged, sorted, and one in each line", 0},
 	"at":         {"index or time", "read the keys as they were then, from the history", 0},
 	"authmethod": {"text", "only results of this auth method", 0},
 	"by": {"text", "of intentions: the side that `name` must match, source or destination; of clients: what to " +

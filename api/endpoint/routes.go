@@ -299,7 +299,7 @@ var table = []row{
 		"Creates a policy", payload{"a policy", catalog.Policy{}}, catalog.Policy{}},
 	{"GET /v1/acl/policy/name/{name}", needACLs(readPolicyByName), reads(acl.ACL), is(Blocking),
 		"Reads a policy by its name", nothing, catalog.Policy{}},
-	{"GET /v1/acl/policy/{policy}", needACLs(readPolicy), reads(acl.ACL), is(Blocking),
+	{"GET /v1/acl/policy/{policy}?canonical", needACLs(readPolicy), reads(acl.ACL), is(Blocking),
 		"Reads a policy", nothing, catalog.Policy{}},
 	{"PUT /v1/acl/policy/{policy}", needACLs(writePolicy), writes(acl.ACL), changes("policy", toPrimary, byID),
 		"Updates a policy", payload{"a policy", catalog.Policy{}}, catalog.Policy{}},
@@ -347,7 +347,7 @@ var table = []row{
 		"Shows the policy that a templated policy expands to", payload{"variables", catalog.TemplateVariables{}},
 		catalog.Policy{}},
 
-	{"POST /v1/internal/acl/authorize?read-all", needACLs(authorizeToken), none, ordinary,
+	{"POST /v1/internal/acl/authorize?read-all&any", needACLs(authorizeToken), none, ordinary,
 		"Checks which permissions a token has", payload{"permissions", []permission{}}, []decision{}},
 	{"GET /v1/internal/federation-states", listFederationStates, reads(acl.Operator), ordinary,
 		"Lists the mesh gateways of all datacenters", nothing, []*federationState{}},

@@ -194,6 +194,16 @@ func TestAuthMethodsAndRules(t *testing.T) {
 	})
 }
 
+func TestCanonicalRules(t *testing.T) {
+	t.Parallel()
+	converse(t, newKeeper(t), []roundTrip{
+		{"PUT /v1/acl/policy", `{"Name":"p","Rules":"{\"key_prefix\":{\"a\":{\"policy\":\"read\"}},\"acl\":\"read\"}"}`,
+			200, `"Name":"p"`, "p"},
+		{"GET /v1/acl/policy/{p}?canonical", "", 200, `"acl = \"read\"\nkey_prefix \"a\" { policy = \"read\" }\n"`, ""},
+		{"GET /v1/acl/policy/{p}", "", 200, `"Rules":"{\"key_prefix`, ""},
+	})
+}
+
 func TestTemplates(t *testing.T) {
 	t.Parallel()
 	converse(t, newKeeper(t), []roundTrip{

@@ -59,6 +59,21 @@ func TestBootstrapReset(t *testing.T) {
 	}
 }
 
+// A UI offers a new record to a token that may write some name.
+func TestAuthorizeAnyName(t *testing.T) {
+	t.Parallel()
+	r := acl.NewRules()
+	r.AddPrefix(acl.Service, "shop-", acl.Rule{Policy: acl.MayRead, Intentions: acl.MayWrite})
+	f := &datacenters{rights: map[string]*catalog.Rights{"": catalog.NewRights("x", false, r)}}
+	for _, c := range []struct{ query, resource, want string }{
+		{"", "intention", `"Allow":false`}, {"?any", "intention", `"Allow":true`}, {"?any", "service", `"Allow":false`},
+	} {
+		_, got := withACLs(t, f, Config{}, http.MethodPost, "/v1/internal/acl/authorize"+c.query,
+			`[{"Resource":"`+c.resource+`","Access":"write"}]`)
+		require.Contains(t, got, c.want, c)
+	}
+}
+
 func TestAuthorize(t *testing.T) {
 	t.Parallel()
 	r := acl.NewRules()
