@@ -1,13 +1,11 @@
 // The HTTP API of the agent that serves this page.
+import { parse, stringify } from "./json.js";
 
 /** A Refusal is an answer that is an error. */
 export class Refusal extends Error {
   /** @param {number} status @param {string} text */
   constructor(status, text) {
-    super(
-      reasons(text) ||
-        (status === 404 ? "Not found." : "The agent responded with status " + status + "."),
-    );
+    super(reasons(text) || (status === 404 ? "Not found." : "The agent responded with status " + status + "."));
     this.status = status;
   }
 }
@@ -22,6 +20,9 @@ function reasons(text) {
     return text.trim();
   }
 }
+
+/** absent tells whether an error says that a record does not exist. For a token, its status is 403. */
+export const absent = e => e.status === 404 || (e.status === 403 && /does not exist/.test(e.message));
 
 const place = "concord-token";
 
@@ -63,7 +64,7 @@ export const above = folder.endsWith(settings.path) ? folder.slice(0, -settings.
  * ask sends a request and returns the decoded answer. It throws a Refusal, or an Error if no agent answers.
  * @param {string} method
  * @param {string} path
- * @param {any} [body] is sent as JSON, a text as it is
+ * @param {any} [body] is sent as JSON, a text or bytes as they are
  * @param {AbortSignal} [signal]
  * @returns {Promise<any>}
  */
@@ -78,7 +79,7 @@ export async function respond(method, path, body, signal) {
       method,
       headers: headers(),
       cache: "no-store", // or a browser keeps old values on its disk, and the status 410 for ever
-      body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
+      body: typeof body === "string" || body instanceof Uint8Array ? /** @type {any} */ (body) : stringify(body),
       signal: signal ? AbortSignal.any([signal, limit]) : limit,
     });
   } catch (e) {
@@ -88,7 +89,7 @@ export async function respond(method, path, body, signal) {
   const text = await answer.text();
   if (!answer.ok) throw new Refusal(answer.status, text);
   try {
-    return { body: text ? JSON.parse(text) : null, headers: answer.headers };
+    return { body: text ? parse(text) : null, headers: answer.headers };
   } catch {
     return { body: text, headers: answer.headers };
   }
@@ -103,15 +104,19 @@ export async function respond(method, path, body, signal) {
  */
 export async function attempt(view, work, next) {
   if (view.busy) return;
-  const here = location.hash;
+  const here = location.hash,
+    title = document.querySelector("h1")?.textContent;
   view.busy = true;
   try {
     const result = await work();
-    if (next) view.data.edited = {}; // it is saved
+    const address = typeof next === "function" ? next(result) : next;
     view.problem = "";
-    if (next && here === location.hash) location.hash = typeof next === "string" ? next : next(result);
+    if (address && here === location.hash) location.hash = address;
   } catch (e) {
-    view.problem = e.message;
+    // The page that is shown by now reports it, so that no refusal goes unseen.
+    dispatchEvent(
+      new CustomEvent("concord-problem", { detail: here === location.hash ? e.message : `${title}: ${e.message}` }),
+    );
   }
   view.busy = false;
   view.draw();

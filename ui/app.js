@@ -1,10 +1,11 @@
-import { ask, login, settings, token, within } from "./api.js";
+import { absent, ask, login, settings, token, within } from "./api.js";
 import { button, h, link, morphChildren, nodes } from "./dom.js";
-import { feed } from "./feed.js";
+import { addressOf, keepOnly, unsaved } from "./drafts.js";
+import { bell, feed, ring } from "./feed.js";
 import { returned } from "./oidc.js";
 import { rights } from "./rights.js";
 import { current, home, to } from "./route.js";
-import { follow, pause, seen } from "./stream.js";
+import { connect, pause, seen } from "./stream.js";
 import { own } from "./words.js";
 import * as overview from "./pages/overview.js";
 
@@ -12,13 +13,15 @@ import * as overview from "./pages/overview.js";
  * A page is a module. `reads` names what the agent sends whenever it changes. `asks` names what only another program
  * knows, so we have to ask for it again and again. `draw` makes the content of all that. It runs after every change,
  * and changes nothing itself. `may` tells whether the user has a permission, such as `may("key", "write", "a/b")`.
+ * With null for the name, any name will do. The read `now` is the record of a form, and null if there is none.
  * `records` selects the part of the history that it shows. `extras` are like `asks`, but the page does not wait for
  * them, and does without those that fail.
  * @typedef {import("./route.js").Route} Route
- * @typedef {(resource: string, access: string, name?: string) => boolean} May
+ * @typedef {(resource: string, access: string, name?: string | null) => boolean} May
  * @typedef {{route: Route, data: Record<string, any>, may: May, problem: string, busy: boolean, draw: () => void,
  *   answers: () => Record<string, any>, follow: (r: Route) => void, settings: any, outage?: Outage,
- *   failed: (name: string) => boolean, end: AbortSignal}} View
+ *   failed: (name: string) => boolean, watch: (path: string) => {body?: any, error?: string}, end: AbortSignal}} View
+ * `watch` follows one more read for as long as `draw` asks for it. Its result is empty until the agent responds.
  * `failed` tells whether a read fails now, or with "" the connection. In an outage a datacenter has no leader, and
  * `silent` is the agent's error if no server responds at all.
  * @typedef {{dc: string, silent: string}} Outage
@@ -75,13 +78,11 @@ let view;
 let arrived = false; // the page that the address names can be seen
 
 /**
- * What the last pages knew, by place. So a text that the user has typed and not saved is there again when the user
- * comes back, and answers are there when the agent is not.
+ * The responses of the last pages, by place. So they are there when the agent is not.
  * @type {Map<string, Record<string, any>>}
  */
 const past = new Map();
 const mostPast = 12;
-const typed = (data = view?.data) => Object.values(data?.edited ?? {}).some(note => note.typed !== undefined);
 
 /** nameOf is the name of the page that an address means. @param {Route} route */
 const nameOf = route => (own(pages, route.page) ? route.page : "overview");
@@ -95,14 +96,17 @@ async function go() {
   const page = await ((route.name && one) || all)();
   if (route.hash !== location.hash) return; // the user has gone on
   const place = JSON.stringify([
-    ...[route.dc, name, route.name, route.query.get("edit")],
+    ...[route.dc, name, route.name, route.query.has("edit") && addressOf(route)],
     ...[page.reads?.(route), page.asks?.(route)],
   ]);
   document.title = page.title(route) + " – Concord";
   const same = place === shown.place && token() === shown.secret;
   if (outage?.dc !== route.dc) outage = undefined;
   if (same && outage === shown.outage) return view?.follow(route);
-  if (view) past.set(shown.place, typed() ? view.data : view.answers());
+  if (view) past.set(shown.place, view.answers());
+  if (!same) keepOnly(draft => draft.touched);
+  // The menu already shows the next address, so the last page must take no more clicks.
+  if (!same) for (const part of byId("main").children) part.toggleAttribute("inert", true);
   if (past.size > mostPast) past.delete([...past.keys()][0]);
   shown = { place, secret: token(), outage };
   leave.abort();
@@ -137,8 +141,8 @@ function drawMenu() {
         ? h("span", { class: "soft" }, "Datacenter " + route.dc)
         : h(
             "select",
-            { "aria-label": "Datacenter", onchange: go },
-            home.datacenters.map(d => h("option", { selected: d === route.dc }, d)),
+            { "aria-label": "Datacenter", autocomplete: "off", onchange: go },
+            [...new Set([...home.datacenters, route.dc])].sort().map(d => h("option", { selected: d === route.dc }, d)),
           ),
     ),
   );
@@ -192,6 +196,14 @@ function start(page, route, end, data = {}, there = false) {
   if (outage?.silent) missing.clear(); // the agent would wait for a server before each error
   let frame = 0,
     first = !there;
+  /** @type {Map<string, {body?: any, error?: string}>} */
+  const watched = new Map();
+  const inUse = new Set();
+  /** subscribe makes the stream follow what the last draw has asked for. */
+  const subscribe = () => {
+    for (const path of watched.keys()) if (!inUse.has(path)) watched.delete(path);
+    more(possible({ ...bell(data.history, route.dc), ...Object.fromEntries([...inUse].map(path => [path, path])) }));
+  };
 
   const draw = () => {
     frame ||= requestAnimationFrame(() => {
@@ -199,6 +211,7 @@ function start(page, route, end, data = {}, there = false) {
       if (end.aborted) return;
       morphChildren(byId("notices"), notices([...problems.values()]));
       if (missing.size > 0 && !problems.has("")) return;
+      inUse.clear();
       const trail = page.trail?.(self.route);
       const content = nodes([
         trail && h("nav", { class: "trail", "aria-label": "Breadcrumb" }, trail),
@@ -206,6 +219,7 @@ function start(page, route, end, data = {}, there = false) {
         h("p", { role: "alert", class: self.problem && "notice error" }, self.problem),
         silent() ? "" : page.draw(self),
       ]);
+      subscribe();
       if (first && open()) return; // buttons would come late, and move what the user wants to click
       if (first) arrive(content);
       else morphChildren(main, content);
@@ -233,6 +247,10 @@ function start(page, route, end, data = {}, there = false) {
     outage,
     end,
     failed: name => problems.has(name),
+    watch: path => {
+      inUse.add(path);
+      return watched.get(path) ?? {};
+    },
     follow: next => {
       self.route = route = next;
       feed(self, page.records?.(route), end);
@@ -249,7 +267,14 @@ function start(page, route, end, data = {}, there = false) {
     told("", undefined, problem && { message: problem.message + old, status });
   };
   /** @param {import("./stream.js").News} event */
-  const news = ({ Name, Body, Error, Status }) => {
+  const news = event => {
+    const { Name, Body, Error, Status } = event;
+    if (Name === "history") return ring(data.history, event);
+    if (Name.startsWith("/")) {
+      watched.set(Name, { body: Body, error: Error });
+      return draw();
+    }
+    if (Name === "now" && Error && absent({ status: Status, message: Error })) return told(Name, null);
     if (Name === "datacenters") {
       home.datacenters = Body ?? home.datacenters;
       return go(); // some pages look at the others, too
@@ -261,7 +286,7 @@ function start(page, route, end, data = {}, there = false) {
     outage = now;
     go();
   };
-  follow({ ...reads, datacenters: "/v1/catalog/datacenters" }, news, state, end);
+  const more = connect({ ...reads, datacenters: "/v1/catalog/datacenters" }, news, state, end);
   askAgain(asks, told, end, page.every);
   const extras = (!outage && page.extras?.(route)) || {};
   const extra = (name, body, problem) => {
@@ -271,6 +296,7 @@ function start(page, route, end, data = {}, there = false) {
   };
   askAgain(extras, extra, end, again / 3);
   self.follow(route);
+  subscribe();
   return self;
 }
 
@@ -334,7 +360,19 @@ addEventListener("hashchange", () => {
   byId("menu").hidePopover?.();
   go();
 });
+addEventListener("concord-choice", () => {
+  view?.follow(current()); // at once, or a redraw would put the last search back
+  go(); // a choice may need other reads
+});
+addEventListener("concord-problem", e => {
+  if (!view) return;
+  view.problem = /** @type {CustomEvent} */ (e).detail;
+  view.draw();
+  // The buttons of a long form are far below it.
+  requestAnimationFrame(() => byId("main").querySelector("[role=alert]")?.scrollIntoView({ block: "nearest" }));
+});
 addEventListener("concord-login", () => {
+  keepOnly(() => false);
   past.clear(); // the next user must not see what this one saw
   view = undefined;
   shown = { place: "", secret: "" };
@@ -344,7 +382,7 @@ addEventListener("concord-login", () => {
 });
 addEventListener("beforeunload", e => {
   // The browser then asks whether the text may be lost.
-  if (typed() || [...past.values()].some(data => typed(data))) e.preventDefault();
+  if (unsaved()) e.preventDefault();
 });
 addEventListener("keydown", e => {
   const search = /** @type {HTMLElement | null} */ (document.querySelector("input[type=search]"));

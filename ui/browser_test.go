@@ -68,12 +68,52 @@ func TestInBrowser(t *testing.T) {
 	_, agent := cluster.Leader(cluster.Servers...)
 	agent.Must("PUT", "/v1/config", `{"Kind": "history"}`)
 	agent.Must("PUT", "/v1/agent/token/default", `{"Token": ""}`) // whose clients have tokens of their own
+	browse(t, "testdata/browser.js", agent, token, cluster.Servers)
+}
+
+// The forms change exactly what they show, in two datacenters that are in use. testdata/forms.js has the steps.
+func TestFormsInBrowser(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("skipped: it takes a minute")
+	}
+	need.Node(t, "playwright-core")
+	need.Program(t, "chromium")
+	const token = "5d7ad5b6-3d06-4b5c-9b29-5c1c4a1f6f52"
+	start := func(dc string, tokens map[string]any, join ...string) *testcluster.Agent {
+		server := testcluster.NewAgent(t, dc+"-server", map[string]any{"datacenter": dc, "primary_datacenter": "dc1",
+			"server": true, "bootstrap_expect": 1, "retry_join_wan": append([]string{}, join...), "retry_interval_wan": "1s",
+			"ui_config": map[string]any{"enabled": true}, "connect": map[string]any{"enabled": true},
+			"acl": map[string]any{"enabled": true, "default_policy": "deny", "enable_token_replication": dc != "dc1",
+				"tokens": tokens}})
+		server.Token = token
+		server.Start()
+		testcluster.Eventually(t, dc+" accepts a write", func() string {
+			if status, _, out, err := server.Try("PUT", "/v1/config", `{"Kind": "history"}`); status != http.StatusOK {
+				return fmt.Sprint(status, string(out), err)
+			}
+			return ""
+		}, server.Process)
+		return server
+	}
+	one := start("dc1", map[string]any{"initial_management": token, "agent": token})
+	start("dc2", map[string]any{"replication": token, "agent": token}, fmt.Sprintf("127.0.0.1:%d", one.WAN))
+	one.WaitFor(t, "the datacenters", "/v1/catalog/datacenters", 2)
+	if !*golden.Update { // the load's records would fill the screenshots
+		testcluster.Use(t, token, one)
+	}
+	browse(t, "testdata/forms.js", one, token, nil)
+}
+
+// browse runs a script with steps against an agent. It stops and starts the servers that the script names.
+func browse(t *testing.T, script string, agent *testcluster.Agent, token string, servers []*testcluster.Agent) {
+	t.Helper()
 	steps, err := filepath.Glob("testdata/*.js")
 	require.NoError(t, err)
 	for _, name := range steps {
 		require.FileExists(t, name) // so that Go runs the test again when one of them changes
 	}
-	arguments := []string{"testdata/browser.js", fmt.Sprintf("http://127.0.0.1:%d", agent.HTTP), token}
+	arguments := []string{script, fmt.Sprintf("http://127.0.0.1:%d", agent.HTTP), token}
 	if *golden.Update {
 		folder, err := filepath.Abs("../docs/ui")
 		require.NoError(t, err)
@@ -86,12 +126,12 @@ func TestInBrowser(t *testing.T) {
 	require.NoError(t, browser.Start())
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		verb, name, _ := strings.Cut(lines.Text(), " ")
-		i := slices.IndexFunc(cluster.Servers, func(p *testcluster.Agent) bool { return p.Name == name })
+		i := slices.IndexFunc(servers, func(p *testcluster.Agent) bool { return p.Name == name })
 		switch {
 		case i >= 0 && verb == "stop":
-			cluster.Servers[i].Kill()
+			servers[i].Kill()
 		case i >= 0 && verb == "start":
-			cluster.Servers[i].Start()
+			servers[i].Start()
 		default:
 			t.Log(lines.Text())
 		}

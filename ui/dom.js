@@ -1,5 +1,5 @@
 // Builds and updates elements. Texts from the cluster become text nodes or attributes, never HTML.
-import { to } from "./route.js";
+import { current, home, to } from "./route.js";
 
 /**
  * h makes an element: h("a", {href: "#/x", onclick: f}, "text", child). Properties that are functions are handlers,
@@ -49,8 +49,8 @@ export const nodes = content =>
 const usersOwn = new Set(["open"]);
 
 /**
- * morph changes an element into another one, and leaves alone what is the same. So a live update keeps the focus, the
- * selection, and what the user types.
+ * morph changes an element into another one, and leaves alone what is the same. So a live update keeps the focus and
+ * the selection.
  * @param {any} old
  * @param {any} next
  */
@@ -68,13 +68,29 @@ export function morph(old, next) {
   }
   for (const { name, value } of next.attributes) {
     if (old.getAttribute(name) === value || usersOwn.has(name)) continue;
-    if (name === "style") old.style.cssText = value; // the page's policy forbids setting that attribute
+    if (name === "style")
+      old.style.cssText = value; // the page's policy forbids setting that attribute
     else old.setAttribute(name, value);
   }
   for (const key of Object.keys({ ...old.handlers, ...next.handlers })) old[key] = next.handlers?.[key] ?? null;
   old.handlers = next.handlers;
+  const state = stateOf(next),
+    wanted = next[state];
   if (old.become) old.become(next);
   else morphChildren(old, [...next.childNodes]);
+  if (state && old[state] !== wanted) old[state] = wanted;
+}
+
+/**
+ * stateOf names the property with what a control shows. A browser ignores the attribute for it once the user has used
+ * the control. A field that is drawn without a value, such as that for a secret, keeps what the user types.
+ * @param {any} e
+ */
+function stateOf(e) {
+  if (e.nodeName === "SELECT") return "selectedIndex";
+  if (e.nodeName === "TEXTAREA") return "value";
+  if (e.nodeName !== "INPUT") return "";
+  return e.type === "checkbox" || e.type === "radio" ? "checked" : e.hasAttribute("value") ? "value" : "";
 }
 
 /**
@@ -195,15 +211,32 @@ export const tabs = (route, views) =>
   );
 
 /**
+ * scope says where a change applies, if there are several datacenters.
+ * @param {string} dc
+ * @param {boolean} [everywhere]
+ */
+export const scope = (dc, everywhere, what = "This") =>
+  (home.datacenters.length > 1 || dc !== home.datacenter) &&
+  h(
+    "p",
+    { class: "scope" },
+    what,
+    " changes ",
+    h("b", {}, everywhere ? "all datacenters" : "the datacenter " + dc),
+    ".",
+  );
+
+/**
  * confirm says what will happen on a page, and resolves to whether the user wants that. Who leaves the page does not.
  * @param {string} title
  * @param {any[]} says
  * @param {string} verb for the button
- * @param {string} [page] the address where the user asked for it
+ * @param {{hash: string, dc: string}} [where] the address at which the user asked for it, and the datacenter to change
+ * @param {boolean} [everywhere] the change is replicated
  * @returns {Promise<boolean>}
  */
-export function confirm(title, says, verb, page = location.hash) {
-  if (page !== location.hash) return Promise.resolve(false);
+export function confirm(title, says, verb, where = current(), everywhere = false) {
+  if (where.hash !== location.hash) return Promise.resolve(false);
   return new Promise(done => {
     const dialog = h(
       "dialog",
@@ -216,10 +249,11 @@ export function confirm(title, says, verb, page = location.hash) {
       },
       h("h2", {}, title),
       says.map(s => (typeof s === "string" ? h("p", {}, s) : s)),
+      scope(where.dc, everywhere),
       h(
         "form",
         { method: "dialog", class: "row" },
-        h("button", { value: "yes", class: "danger" }, verb),
+        h("button", { value: "yes", class: verb === "Clone" ? "main" : "danger" }, verb),
         h("button", { value: "no", autofocus: true }, "Cancel"),
       ),
     );

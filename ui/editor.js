@@ -1,23 +1,23 @@
 // An editor for texts, which marks the line of a mistake. The agent finds the mistakes.
 import { ask } from "./api.js";
-import { button, h, link } from "./dom.js";
+import { button, h } from "./dom.js";
+import { indented } from "./json.js";
 
 const pauseOfTyping = 250; // ms
 
 /** @typedef {{Line: number, Column: number, Message: string}} Mistake */
 
-/** Notes are what the page knows about the text of an editor: what the user typed, and the mistakes in it. */
-const notes = (view, name) =>
-  ((view.data.edited ??= {})[name] ??= { typed: undefined, mistakes: [], asked: undefined });
+/** Notes are what the agent has found in the text of an editor. */
+const notes = (view, name) => ((view.data.proofread ??= {})[name] ??= { mistakes: [], asked: undefined });
 
 /**
  * editor shows a text with the numbers of its lines.
  * @param {import("./app.js").View} view
- * @param {{name: string, label: string, value: string, language?: string, placeholder?: string}} what
+ * @param {{name: string, label: string, value: string, language?: string, placeholder?: string,
+ *   onchange: (text: string) => void}} what
  */
-export function editor(view, { name, label, value, language = "", placeholder }) {
-  const note = notes(view, name),
-    text = note.typed ?? value;
+export function editor(view, { name, label, value: text, language = "", placeholder, onchange }) {
+  const note = notes(view, name);
   if (note.asked !== language + "\n" + text) look(view, note, language, text);
   const wrong = new Set(note.mistakes.map(m => m.Line));
   const lines = text.split("\n").length,
@@ -35,7 +35,7 @@ export function editor(view, { name, label, value, language = "", placeholder })
       language === "json" &&
         !text.trim().includes("\n") &&
         indented(text) &&
-        button("Indent", e => indent(e.target.closest("form").elements[name])),
+        button("Indent", () => onchange(indented(text))),
     ),
     h(
       "div",
@@ -49,10 +49,7 @@ export function editor(view, { name, label, value, language = "", placeholder })
           "aria-describedby": id + "-says",
           "aria-invalid": note.mistakes.length > 0 && "true",
           onscroll: e => (e.target.previousElementSibling.scrollTop = e.target.scrollTop),
-          oninput: e => {
-            note.typed = e.target.value;
-            view.draw();
-          },
+          oninput: e => onchange(withEnds(e.target.value, text)),
         },
         text,
       ),
@@ -67,26 +64,28 @@ export function editor(view, { name, label, value, language = "", placeholder })
 }
 
 /**
- * cancel leads away from an editor, and forgets what was typed there.
- * @param {import("./app.js").View} view
- * @param {string} to
+ * withEnds gives the lines of an edited text the ends that they had, because a textarea ends each with \n. A new line
+ * ends as its neighbour does.
+ * @param {string} typed
+ * @param {string} before
  */
-export const cancel = (view, to) =>
-  link(to, "Cancel", { class: "button", onclick: () => void (view.data.edited = {}) });
-
-/** indented is a text in JSON with line breaks; nothing if it is no JSON, or if long numbers would be rounded. */
-export function indented(text) {
-  try {
-    return /\d{16}/.test(text) ? "" : JSON.stringify(JSON.parse(text), null, 2);
-  } catch {
-    return "";
-  }
-}
-
-/** indent does as if the user had typed the line breaks. */
-function indent(area) {
-  area.value = indented(area.value);
-  area.dispatchEvent(new Event("input"));
+function withEnds(typed, before) {
+  if (!before.includes("\r")) return typed;
+  const old = before.split(/\r\n|\r|\n/),
+    ends = before.match(/\r\n|\r|\n/g) ?? [],
+    lines = typed.split("\n"),
+    added = lines.length - old.length;
+  let head = 0,
+    tail = lines.length;
+  while (head < tail && lines[head] === old[head]) head++;
+  while (tail > head && lines[tail - 1] === old[tail - 1 - added]) tail--;
+  const moved = new Map(old.slice(head, tail - added).map((line, i) => [line, head + i])),
+    was = i => (i < head ? i : i >= tail ? i - added : lines[i] === old[i] ? i : (moved.get(lines[i]) ?? i));
+  return lines.reduce((text, line, i) => {
+    const end = i === lines.length - 1 ? "" : (ends[was(i)] ?? ends.at(-1)),
+      merges = line === "" && end === "\n" && text.endsWith("\r"); // the two ends would read as one
+    return text + line + (merges ? "\r" : end);
+  }, "");
 }
 
 /** look asks for the mistakes in a text, once the user pauses. */

@@ -73,5 +73,5 @@ func TestSize(t *testing.T) {
 		}
 		return err
 	}))
-	require.Less(t, size, 224<<10)
+	require.Less(t, size, 296<<10)
 }

@@ -1,4 +1,5 @@
-// Follows the records of the history that a page shows. A stream would send all of them again for each new one.
+// Follows the records of the history that a page shows. The page's stream tells when there are new ones, and a short
+// request gets them with the headers that say what is missing. So a page holds only one connection.
 import { respond, within } from "./api.js";
 import { askUpgrade } from "./upgrade.js";
 import { pause, seen } from "./stream.js";
@@ -7,12 +8,16 @@ import { pause, seen } from "./stream.js";
  * A Feed has the newest records of a selection, newest first. `more`: there are older ones. `complete` is the time
  * since which none has expired. `last` is the index up to which it has all; 0: it has to begin anew.
  * `upgrade` is read once if the history is off, because enabling it may have to wait for the end of an upgrade.
- * @typedef {{selection: string, records?: any[], more?: boolean, complete?: string, filtered?: boolean, last: number,
- *   paused?: boolean, problem?: any, upgrade?: any, stop: AbortController, end: AbortSignal}} Feed
+ * `rung` counts the stream's events since the last update. Until the time `polls`, the feed does without the stream.
+ * @typedef {{rung: number, polls: number, selection: string, records?: any[], more?: boolean, complete?: string,
+ *   filtered?: boolean, last: number, paused?: boolean, problem?: any, upgrade?: any, stop: AbortController,
+ *   end: AbortSignal}} Feed
  */
 
 const most = 300; // records that live updates pile up
 const calm = 500; // ms between two updates
+const flood = 8; // events between two updates; a stream skips no record, so it would bring the whole backlog
+const polling = 10000; // ms
 
 /**
  * feed makes view.data.history follow a selection, until the page ends or asks for another one.
@@ -28,16 +33,38 @@ export function feed(view, wanted, end) {
   if (!wanted || (running && old.selection === selection)) return;
   old?.stop.abort();
   const stop = new AbortController();
-  const next = { selection, last: 0, stop, end: AbortSignal.any([end, stop.signal]) };
+  const next = { selection, last: 0, rung: 0, polls: 0, stop, end: AbortSignal.any([end, stop.signal]) };
   view.data.history = old?.selection === selection ? { ...old, ...next } : next;
   follow(view, view.data.history, running ? 250 : 0); // the user may be typing
 }
 
+/**
+ * bell is the read by which the stream tells of new records.
+ * @param {Feed | undefined} f
+ * @returns {Record<string, string>}
+ */
+export function bell(f, dc) {
+  if (!f || f.end.aborted || f.polls > Date.now()) return {};
+  const selection = new URLSearchParams(f.selection);
+  selection.delete("diff");
+  return { history: within("/v1/history?" + selection, dc) };
+}
+
+/** ring takes an event of that read. @param {Feed} f @param {import("./stream.js").News} event */
+export function ring(f, { Error, refused }) {
+  if (++f.rung > flood || Error) f.polls = refused ? Infinity : Date.now() + polling;
+}
+
 /** @param {import("./app.js").View} view @param {Feed} f @param {number} wait */
 async function follow(view, f, wait) {
-  for (await pause(wait, f.end); !f.end.aborted; await pause(f.problem ? 5 * calm : calm, f.end)) {
+  const idle = () => (f.problem || f.polls === Infinity ? 5 * calm : calm / 2);
+  for (await pause(wait, f.end); !f.end.aborted; await pause(idle(), f.end)) {
     await seen(f.end);
-    if (f.paused) continue;
+    if (f.paused || (f.last && !f.rung && !f.polls)) continue;
+    // While the history is off, it is not worth a new stream.
+    if (f.polls && f.problem) f.polls = Math.max(f.polls, Date.now() + polling);
+    if (f.polls < Date.now()) f.polls = 0;
+    f.rung = 0;
     try {
       await update(view, f);
       f.problem = undefined;
@@ -48,16 +75,17 @@ async function follow(view, f, wait) {
       if (e.status === 410 && f.upgrade === undefined) f.upgrade = await askUpgrade(view.route.dc);
     }
     view.draw();
+    await pause(calm / 2, f.end);
   }
 }
 
-/** update waits for new records. @param {import("./app.js").View} view @param {Feed} f */
+/** update reads the new records. @param {import("./app.js").View} view @param {Feed} f */
 async function update(view, f) {
   if (f.last && f.records) {
-    const news = await read(view, f, `&index=${f.last}&wait=15s`).catch(e => {
+    const news = await read(view, f, `&index=${f.last}&wait=1ms`).catch(e => {
       if (e.status !== 410) throw e;
     });
-    if (f.paused) return;
+    if (f.paused) return void f.rung++; // for when updates resume
     // A purge or a restore changes the records that we have.
     if (news && !news.more && !news.records.some(r => r.Kind === "history" || r.Kind === "snapshot")) {
       const all = [...news.records, ...f.records],
@@ -67,6 +95,7 @@ async function update(view, f) {
       Object.assign(f, news, { records, more, filtered: f.filtered || news.filtered });
       return;
     }
+    if (news?.more && f.polls) f.polls = Math.max(f.polls, Date.now() + polling);
   }
   Object.assign(f, await read(view, f, ""));
 }

@@ -4,16 +4,15 @@ import { own } from "./words.js";
 
 /**
  * choose puts a choice of the user into the address, and draws the page again.
- * @param {import("./app.js").View} view
  * @param {string} name
  * @param {string} value
  */
-export function choose(view, name, value) {
+export function choose(name, value) {
   const next = new URLSearchParams(current().query);
   if (value) next.set(name, value);
   else next.delete(name);
   history.replaceState(history.state, "", location.hash.split("?")[0] + (next.size ? "?" + next : ""));
-  view.follow(current());
+  dispatchEvent(new Event("concord-choice"));
 }
 
 /**
@@ -36,7 +35,7 @@ export function filters(view, choices, otherwise, labels = {}) {
         type: "search",
         placeholder: "Press /",
         value: query.get("search") ?? "",
-        oninput: e => choose(view, "search", e.target.value),
+        oninput: e => choose("search", e.target.value),
       }),
     ),
     Object.entries(choices)
@@ -48,9 +47,9 @@ export function filters(view, choices, otherwise, labels = {}) {
           labels[name] ?? name[0].toUpperCase() + name.slice(1),
           h(
             "select",
-            { onchange: e => choose(view, name, e.target.value) },
+            { onchange: e => choose(name, e.target.value) },
             h("option", { value: "" }, otherwise?.[name] ?? "all"),
-            values.map(v =>
+            [...new Set([...values, query.get(name) || []].flat())].map(v =>
               h("option", { "data-key": v, value: v, selected: v === query.get(name) }, own(labels, v) ?? v),
             ),
           ),

@@ -1,6 +1,8 @@
 // Folders of keys as files, in the format of `kv export` and `kv import`.
 import { ask, keyPath, within } from "./api.js";
 import { confirm, h } from "./dom.js";
+import { parse, stringify } from "./json.js";
+import { key, mostInTransaction, transact } from "./kinds.js";
 import { count } from "./words.js";
 
 /** save has the browser save bytes as a file. @param {BlobPart} content @param {string} name */
@@ -14,44 +16,43 @@ export function save(content, name) {
 export async function exportFolder(folder, dc) {
   const all = await ask("GET", within("/v1/kv/" + keyPath(folder) + "?recurse", dc));
   const content = all.map(e => ({ key: e.Key, flags: e.Flags, value: e.Value ?? "" }));
-  save(JSON.stringify(content, null, 2), (folder.split("/").at(-2) || "keys") + ".json");
+  save(stringify(content, 2), (folder.split("/").at(-2) || "keys") + ".json");
 }
 
-// A transaction takes so many operations, and 512 KiB of text.
-const most = 64;
-const mostText = 300000;
+const most = 64; // operations of a transaction
 
 /**
- * importFolder writes the keys of a file, if the user agrees.
+ * importFolder writes the keys of a file, if the user agrees. It overwrites no key that has changed since the question.
  * @param {File} file
- * @param {string} folder
- * @param {string} dc
+ * @param {import("./route.js").Route} route of the folder
  */
-export async function importFolder(file, folder, dc) {
-  const here = location.hash,
-    all = JSON.parse(await file.text());
-  if (!Array.isArray(all) || !all.every(e => typeof e?.key === "string" && typeof e.value === "string"))
+export async function importFolder(file, route) {
+  const { name: folder, dc } = route,
+    content = parse(await file.text());
+  if (!Array.isArray(content) || !content.every(e => typeof e?.key === "string" && typeof e.value === "string"))
     throw new Error("This file has no keys. It must be one that was exported here or by kv export.");
-  const other = all.find(e => !e.key.startsWith(folder));
-  if (other) throw new Error(`The key ${other.key} is outside ${folder}. Import the file in another folder.`);
-  const there = await ask("GET", within("/v1/kv/" + keyPath(folder) + "?keys", dc)).catch(e =>
+  const all = [...new Map(content.map(e => [e.key, { Key: e.key, Value: e.value, Flags: e.flags ?? 0 }])).values()],
+    other = all.find(e => !e.Key.startsWith(folder));
+  if (other) throw new Error(`The key ${other.Key} is outside ${folder}. Import the file in another folder.`);
+  const stored = await ask("GET", within("/v1/kv/" + keyPath(folder) + "?recurse", dc)).catch(e =>
     e.status === 404 ? [] : Promise.reject(e),
   );
-  const replaced = all.filter(e => there.includes(e.key)).length;
+  const there = new Map(stored.map(e => [e.Key, e])),
+    replaced = all.filter(e => there.has(e.Key)).length;
   const says = `This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`;
-  if (!(await confirm("Import these keys?", [says], "Import", here))) return;
+  if (!(await confirm("Import these keys?", [says], "Import", route))) return;
+  const write = async part => {
+    const cas = e => ({ ...e, Verb: "cas", Index: there.get(e.Key)?.ModifyIndex ?? 0 }),
+      done = part.length > 1 ? transact(part.map(cas), dc) : key.write(part[0], there.get(part[0].Key), dc);
+    if ((await done) === false) throw new Error("Another client has changed one of the other keys meanwhile.");
+  };
   for (let done = 0; done < all.length;) {
     let end = done;
     for (let size = 0; end < all.length && end - done < most; end++) {
-      size += all[end].value.length;
-      if (size > mostText && end > done) break;
+      size += all[end].Value.length;
+      if (size > mostInTransaction && end > done) break;
     }
-    const part = all.slice(done, end);
-    await ask(
-      "PUT",
-      within("/v1/txn", dc),
-      part.map(e => ({ KV: { Verb: "set", Key: e.key, Value: e.value, Flags: e.flags ?? 0 } })),
-    ).catch(e => {
+    await write(all.slice(done, end)).catch(e => {
       throw new Error(`${done} of ${count(all.length, "key")} were written before this error: ${e.message}`);
     });
     done = end;

@@ -21,20 +21,23 @@ export const nothing = (...text) =>
 export function rights(dc, acls, draw) {
   /** @type {Map<string, boolean | undefined>} */
   const known = new Map();
-  const asked = [];
-  const send = async () => {
+  const queues = { named: [], any: [] };
+  const send = async asked => {
     const now = asked.splice(0, 64); // the agent takes no more at once
-    if (asked.length > 0) queueMicrotask(send);
-    const told = await ask("POST", within("/v1/internal/acl/authorize", dc), now).catch(() => []);
+    if (asked.length > 0) queueMicrotask(() => send(asked));
+    const path = "/v1/internal/acl/authorize" + (asked === queues.any ? "?any" : ""),
+      told = await ask("POST", within(path, dc), now).catch(() => []);
     now.forEach((a, i) => known.set(JSON.stringify(a), told[i]?.Allow ?? true));
     draw();
   };
+  /** @type {import("./app.js").May} */
   const may = (Resource, Access, Segment = "") => {
     const what = { Resource, Access, Segment },
+      asked = Segment === null ? queues.any : queues.named,
       key = JSON.stringify(what);
     if (acls && !known.has(key)) {
       known.set(key, undefined);
-      if (asked.push(what) === 1) queueMicrotask(send);
+      if (asked.push(what) === 1) queueMicrotask(() => send(asked));
     }
     return !acls || known.get(key) === true;
   };

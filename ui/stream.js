@@ -1,4 +1,5 @@
 import { above, headers } from "./api.js";
+import { parse } from "./json.js";
 
 // The agent sends something every 20 seconds. If nothing comes for this long, the connection is dead.
 const silence = 45000;
@@ -7,8 +8,45 @@ const unseen = 20000;
 
 /**
  * News is an answer of a read, or why there is none.
- * @typedef {{Name: string, Body: any, Status?: number, Error?: string}} News
+ * @typedef {{Name: string, Body: any, Status?: number, Error?: string, refused?: boolean}} News
+ * `refused`: the stream will never have this read.
  */
+
+const settle = 250; // ms between two changes of a stream, because the user may be typing
+
+/**
+ * connect follows the reads of a page, and more reads that depend on what it shows, over one connection. It returns
+ * the function that names those further reads. The first call connects.
+ * @param {Record<string, string>} reads paths by name
+ * @param {(event: News) => void} onEvent
+ * @param {(problem: Error | null, status?: number) => void} onState
+ * @param {AbortSignal} end
+ * @returns {(more: Record<string, string>) => void}
+ */
+export function connect(reads, onEvent, onState, end) {
+  let more, stop, timer, refusal;
+  let changed = -Infinity;
+  const open = () => {
+    const added = refusal ? {} : more;
+    if (refusal) for (const Name in more) onEvent({ Name, Body: null, Error: refusal, refused: true });
+    const state = (problem, status = 0) => {
+      // One read that the agent blocks must not take the whole page along.
+      if (![400, 403, 429].includes(status) || Object.keys(added).length === 0) return onState(problem, status);
+      refusal = problem.message;
+      open();
+    };
+    if (stop) changed = performance.now();
+    stop?.abort();
+    stop = new AbortController();
+    follow({ ...reads, ...added }, onEvent, state, AbortSignal.any([end, stop.signal]));
+  };
+  return next => {
+    if (JSON.stringify(next) === JSON.stringify(more)) return;
+    more = next;
+    clearTimeout(timer);
+    timer = setTimeout(open, changed + settle - performance.now());
+  };
+}
 
 /**
  * follow keeps one connection that follows all reads of a page, and comes back after it is lost. EventSource would do
@@ -18,12 +56,13 @@ const unseen = 20000;
  * @param {(problem: Error | null, status?: number) => void} onState null: the connection is there
  * @param {AbortSignal} end
  */
-export async function follow(reads, onEvent, onState, end) {
+async function follow(reads, onEvent, onState, end) {
   const body = JSON.stringify({ Reads: Object.entries(reads).map(([Name, Path]) => ({ Name, Path })) });
   let last = "",
     failures = 0;
   while (!end.aborted) {
     await seen(end);
+    if (end.aborted) return;
     const connection = new AbortController();
     const stop = () => connection.abort();
     end.addEventListener("abort", stop);
@@ -42,7 +81,7 @@ export async function follow(reads, onEvent, onState, end) {
         failures = 0;
         await events(answer.body, end, stop, (id, data) => {
           last = id || last;
-          onEvent(JSON.parse(data));
+          onEvent(parse(data));
         });
       }
     } catch {

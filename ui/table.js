@@ -54,7 +54,7 @@ class LongTable extends HTMLElement {
   head({ name, wide, width, by }, number) {
     const { view } = this.content,
       chosen = by && view?.route.query.get("sort") === name;
-    const sort = () => view && choose(view, "sort", chosen ? "" : name),
+    const sort = () => choose("sort", chosen ? "" : name),
       kinds = [wide && "wide", number && "number"].filter(c => c).join(" ");
     const head = h(
       "th",

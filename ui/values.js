@@ -1,6 +1,6 @@
 // Values of keys, which may be any bytes, and how two of them differ.
 import { h } from "./dom.js";
-import { indented } from "./editor.js";
+import { indented, same, stringify } from "./json.js";
 import { count } from "./words.js";
 
 /** bytesOf decodes the Value of an entry. @param {string | null} [value] */
@@ -20,6 +20,13 @@ export function textOf(value) {
   }
 }
 
+/** base64 encodes a text as the Value of an entry. @param {string} text */
+export function base64(text) {
+  let binary = "";
+  for (const byte of new TextEncoder().encode(text)) binary += String.fromCharCode(byte);
+  return btoa(binary);
+}
+
 const mostLines = 300; // of a diff
 const longest = 1000; // characters of a line
 const around = 3; // equal lines beside a change
@@ -31,7 +38,8 @@ const size = e => (e ? count(bytesOf(e.Value).length, "byte") : "no key");
 
 /** diff shows how one entry becomes another. Where there is none, the key does not exist. */
 export function diff(from, to) {
-  const flags = from && to && from.Flags !== to.Flags && note(`The flags change from ${from.Flags} to ${to.Flags}.`);
+  const flags =
+    from && to && !same(from.Flags, to.Flags) && note(`The flags change from ${from.Flags} to ${to.Flags}.`);
   if ((from?.Value ?? "") === (to?.Value ?? ""))
     return [flags, note(from && to ? "The values are equal." : "The value is empty.")];
   const a = textOf(from?.Value),
@@ -51,7 +59,7 @@ function subjectText(kind, subject) {
   const rules = kind === "policy" && subject.Rules,
     apart = { entry: "Status", policy: "Rules" }[kind],
     fields = Object.entries(subject).filter(([k, v]) => v !== null && v !== "" && !noise.has(k) && k !== apart);
-  return JSON.stringify(Object.fromEntries(fields), null, 2) + (rules ? "\nRules:\n" + rules.replace(/\n$/, "") : "");
+  return stringify(Object.fromEntries(fields), 2) + (rules ? "\nRules:\n" + rules.replace(/\n$/, "") : "");
 }
 
 /** subjectDiff shows how the subject of a record of any kind changes. Where there is none, it does not exist. */
@@ -98,7 +106,7 @@ function aligned(a, b) {
   for (let i = a.length - 1; i >= 0; i--)
     for (let j = b.length - 1; j >= 0; j--)
       common[i * width + j] = a[i] === b[j] ? after(i + 1, j + 1) + 1 : Math.max(after(i + 1, j), after(i, j + 1));
-  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
     const removed = j === b.length || (i < a.length && after(i + 1, j) >= after(i, j + 1)),
       mark = a[i] === b[j] ? " " : removed ? "-" : "+";
     lines.push([mark, mark === "+" ? b[j] : a[i]]);

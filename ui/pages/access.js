@@ -1,6 +1,7 @@
 // Logging in, what the token may do, and the tokens, policies, roles and auth methods.
 import { ask, attempt, login, token, within } from "../api.js";
 import { button, empty, facts, h, link, status, table, tabs, tags } from "../dom.js";
+import { draftOf } from "../drafts.js";
 import { filters, matches } from "../filters.js";
 import { leaveFor, refusal } from "../oidc.js";
 import { to } from "../route.js";
@@ -45,7 +46,7 @@ function you(view) {
           ? facts({
               "You use the token": self.Description || self.AccessorID,
               Accessor: h("span", { class: "mono" }, self.AccessorID),
-              "Policies and roles": granted(self),
+              "Policies and roles": tags(granted(self)),
               Expires: self.ExpirationTime,
             })
           : h("p", {}, "Your token could not be read. Log out to use another one."),
@@ -71,12 +72,7 @@ function you(view) {
         h(
           "form",
           { class: "filters", onsubmit: leave },
-          h(
-            "label",
-            {},
-            "Or an OIDC auth method",
-            h("input", { name: "method", required: true, autocomplete: "off" }),
-          ),
+          h("label", {}, "Or an OIDC auth method", h("input", { name: "method", required: true, autocomplete: "off" })),
           h("button", {}, "Log in with OIDC"),
         ),
         h("p", { class: "soft" }, "The browser forgets the token when you close this tab."),
@@ -84,14 +80,19 @@ function you(view) {
       ];
 }
 
-/** granted shows where the permissions of a token or role come from. */
-const granted = t =>
-  tags([
-    ...[...(t.Policies ?? []), ...(t.Roles ?? [])].map(p => p.Name),
-    ...(t.ServiceIdentities ?? []).map(s => "service " + s.ServiceName),
-    ...(t.NodeIdentities ?? []).map(n => "node " + n.NodeName),
-    ...(t.TemplatedPolicies ?? []).map(p => p.TemplateName),
-  ]);
+/** granted names where the permissions of a token or role come from. */
+const granted = t => [
+  ...[...(t.Policies ?? []), ...(t.Roles ?? [])].map(p => p.Name),
+  ...(t.ServiceIdentities ?? []).map(s => "service " + s.ServiceName),
+  ...(t.NodeIdentities ?? []).map(n => "node " + n.NodeName),
+  ...(t.TemplatedPolicies ?? []).map(p => [p.TemplateName, p.TemplateVariables?.name ?? []].flat().join(" ")),
+];
+
+/** searched is all that a row can show. */
+const searched = x =>
+  [x.Name, x.DisplayName, x.Description, x.AccessorID, x.ID, x.AuthMethod, x.Type, x.Selector, x.BindType, x.BindName]
+    .concat(granted(x), x.Datacenters)
+    .join(" ");
 
 /** The columns of each list, and the page of one element. */
 const columns = {
@@ -103,19 +104,23 @@ const columns = {
     ],
     cells: t => [
       link(to("token", t.AccessorID), t.Description || t.Name || t.AccessorID),
-      granted(t),
+      tags(granted(t)),
       h("span", { class: "mono" }, t.AccessorID),
     ],
     none: "There are no tokens that yours may see.",
   },
   policies: {
-    heads: [{ name: "Policy", by: p => p.Name }, { name: "Description" }],
-    cells: p => [link(to("policy", p.ID), p.Name), p.Description],
+    heads: [
+      { name: "Policy", by: p => p.Name },
+      { name: "Datacenters", width: "10rem" },
+      { name: "Description", wide: true },
+    ],
+    cells: p => [link(to("policy", p.ID), p.Name), p.Datacenters?.join(", ") || "all", p.Description],
     none: "There are no policies.",
   },
   roles: {
     heads: [{ name: "Role", by: r => r.Name }, { name: "Policies" }, { name: "Description", wide: true }],
-    cells: r => [link(to("record", "role/" + r.ID), r.Name), granted(r), r.Description],
+    cells: r => [link(to("record", "role/" + r.ID), r.Name), tags(granted(r)), r.Description],
     none: "There are no roles. A role is a set of policies that tokens can share.",
   },
   "auth-methods": {
@@ -141,7 +146,7 @@ function list(view, which) {
     all = data.list ?? [],
     found = matches(route.query),
     { heads, cells, none } = columns[which];
-  const rows = all.filter(x => found([x.Name, x.Description, x.AccessorID, x.ID, x.AuthMethod].join(" "))),
+  const rows = route.query.get("search") ? all.filter(x => found(searched(x))) : all,
     kind = which.slice(0, -1).replace(/ie$/, "y");
   return [
     h(
@@ -176,12 +181,11 @@ const named = ["key", "service", "intention", "node", "session", "query", "event
 
 /** rights asks the servers whether the token has a permission. */
 function rights(view) {
-  const { data, route } = view;
+  const { data, route } = view,
+    { ui } = draftOf(route);
   const look = e => {
     e.preventDefault();
-    const { resource, name } = e.target.elements,
-      Resource = resource.value,
-      Segment = name.value;
+    const { Resource = named[0], Segment = "" } = ui;
     const wanted = (Resource === "key" ? ["read", "list", "write"] : ["read", "write"]).map(Access => ({
       Resource,
       Segment,
@@ -202,11 +206,19 @@ function rights(view) {
         "Kind",
         h(
           "select",
-          { name: "resource" },
-          [...named, ...others].map(r => h("option", {}, r)),
+          { name: "resource", onchange: e => (ui.Resource = e.target.value) },
+          [...named, ...others].map(r => h("option", { selected: r === ui.Resource }, r)),
         ),
       ),
-      h("label", {}, "Name", h("input", { name: "name", autocomplete: "off", placeholder: "shop/config" })),
+      h(
+        "label",
+        {},
+        "Name",
+        h("input", {
+          ...{ name: "name", value: ui.Segment ?? "", autocomplete: "off", placeholder: "shop/config" },
+          oninput: e => (ui.Segment = e.target.value),
+        }),
+      ),
       h("button", {}, "Check"),
     ),
     data.allowed &&

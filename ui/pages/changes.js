@@ -227,6 +227,7 @@ function subject(view, r) {
   const name = r.Kind === "token" ? tokenName(view, r.Name) : r.Name,
     page = own({ key: "kv", service: "services", node: "nodes", entry: "config", token: "token" }, r.Kind);
   if (r.Kind !== "key" && r.Op === "delete") return name;
+  if (r.Kind === "role" && r.ID) return link(to("record", "role/" + r.ID), name);
   return page ? link(to(page, r.Name), name) : r.Kind === "policy" ? link(to("policy", r.ID), name) : name;
 }
 
@@ -275,7 +276,7 @@ const refusals = {
  * @param {() => void} [check] throws if the user has agreed to something that is not so any more
  */
 export function revert(view, r, request, verb, details, check) {
-  const here = location.hash,
+  const here = view.route,
     send = more => ask("PUT", within("/v1/history/revert", view.route.dc), { ...request, ...more }),
     say = (kind, text) => void (view.data.outcome = { id: r.id, kind, text });
   const work = async () => {

@@ -1,15 +1,17 @@
 // Configuration entries: how services, routes and gateways behave.
-import { ask, within } from "../api.js";
+import { within } from "../api.js";
 import { h, link } from "../dom.js";
 import { distinct, filters, matches } from "../filters.js";
-import { jsonForm } from "../jsonform.js";
+import { form } from "../form.js";
+import { entry, nameOf } from "../kinds.js";
 import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
 import { own, shown } from "../words.js";
+import { managed } from "./intention.js";
 import { writable } from "./undo.js";
 
-/** The kinds, with what they decide, and an example to begin with. */
+/** The kinds, with what they decide, and an example to begin with. No example lets a caller reach a service. */
 const kinds = {
   "service-defaults": ["Protocol and defaults of a service", { Name: "web", Protocol: "http" }],
   "proxy-defaults": ["Defaults for all proxies", { Name: "global", Config: { protocol: "http" } }],
@@ -31,12 +33,12 @@ const kinds = {
     "Subsets, redirects and failover",
     { Name: "web", DefaultSubset: "v1", Subsets: { v1: { Filter: "Service.Meta.version == v1" } } },
   ],
-  "service-intentions": ["Who may connect", { Name: "web", Sources: [{ Name: "shop", Action: "allow" }] }],
+  "service-intentions": ["Who may connect", { Name: "", Sources: [{ Name: "", Action: "deny" }] }],
   "ingress-gateway": [
     "Traffic that enters the mesh",
-    { Name: "edge", Listeners: [{ Port: 8080, Protocol: "http", Services: [{ Name: "web" }] }] },
+    { Name: "edge", Listeners: [{ Port: 8080, Protocol: "http", Services: [{ Name: "" }] }] },
   ],
-  "terminating-gateway": ["Services outside the mesh", { Name: "exit", Services: [{ Name: "billing" }] }],
+  "terminating-gateway": ["Services outside the mesh", { Name: "exit", Services: [{ Name: "" }] }],
   "api-gateway": ["A gateway with routes", { Name: "api", Listeners: [{ Name: "web", Port: 8443, Protocol: "http" }] }],
   "http-route": [
     "HTTP routes of an API gateway",
@@ -70,7 +72,7 @@ export const trail = r =>
 export function reads(r) {
   if (isNew(r)) return {};
   return {
-    [r.name ? "entry" : "all"]: within("/v1/config/" + r.name.split("/").map(encodeURIComponent).join("/"), r.dc),
+    [r.name ? "now" : "all"]: within("/v1/config/" + r.name.split("/").map(encodeURIComponent).join("/"), r.dc),
   };
 }
 
@@ -83,21 +85,22 @@ export function draw(view) {
     return [
       h("p", { class: "soft" }, own(kinds, kind)?.[0]),
       !isNew(route) && h("p", {}, link(to("history", "", { kind: "entry", name }), "History of this entry")),
-      jsonForm(view, {
-        now: data.entry,
+      managed(data.now?.Meta, "config entry"),
+      form(view, {
+        kind: entry,
+        now: entry.content(data.now),
         blank: isNew(route) && { Kind: kind, ...own(kinds, kind)?.[1] },
+        missing: nothing("It does not exist any more, or your token may not see it."),
         language: "entry",
         write: writable(may, kind, name.slice(kind.length + 1)),
         list: to("config"),
-        save: async (entry, base) => {
-          const path = within("/v1/config?cas=" + (isNew(route) ? 0 : base.ModifyIndex), route.dc);
-          if (!(await ask("PUT", path, entry)))
-            throw new Error("There is such an entry already, or another client has changed it. Look at it first.");
-          return isNew(route) ? to("config", entry.Kind + "/" + entry.Name) : "";
-        },
-        remove: base => ask("DELETE", within(`/v1/config/${name}?cas=${base.ModifyIndex}`, route.dc)),
-        loses: `Proxies stop using ${name} immediately.`,
+        next: (_, saved) => isNew(route) && to("config", entry.id(saved)),
+        loses: () => [`Proxies stop using ${name} immediately.`],
       }),
+      data.now?.Status && [
+        h("h2", {}, "Status"),
+        h("pre", { class: "value" }, JSON.stringify(data.now.Status, null, 2)),
+      ],
     ];
   }
   const all = data.all ?? [],
@@ -127,13 +130,13 @@ export function draw(view) {
             view,
             caption: shown(rows, all, "entry", "entries"),
             rows,
-            key: e => e.Kind + "/" + e.Name,
+            key: entry.id,
             heads: [
-              { name: "Name", by: e => e.Name },
+              { name: "Name", by: nameOf },
               { name: "Kind", by: e => e.Kind },
               { name: "Purpose", wide: true },
             ],
-            cells: e => [link(to("config", e.Kind + "/" + e.Name), e.Name), e.Kind, kinds[e.Kind]?.[0]],
+            cells: e => [link(to("config", entry.id(e)), nameOf(e)), e.Kind, kinds[e.Kind]?.[0]],
           }),
         ],
   ];

@@ -49,7 +49,7 @@ const proxy = p => [
   table(
     ["Upstream", "Listens at", "Datacenter"],
     (p.Upstreams ?? []).map(u => [
-      link(to("services", u.DestinationName), u.DestinationName + (u.DestinationPort ? ":" + u.DestinationPort : "")),
+      link(upstreamAt(u), u.DestinationName + (u.DestinationPort ? ":" + u.DestinationPort : "")),
       u.LocalBindSocketPath || hostPort(u.LocalBindAddress || "127.0.0.1", u.LocalBindPort),
       u.Datacenter || "",
     ]),
@@ -64,3 +64,10 @@ const proxy = p => [
     ),
   ],
 ];
+
+/** upstreamAt is the page of what an upstream leads to, which may be in another datacenter or of a peer. */
+function upstreamAt({ DestinationType, DestinationName: name, DestinationPeer: peer, Datacenter }) {
+  const dc = Datacenter || undefined;
+  if (DestinationType === "prepared_query") return to("queries", "", { search: name }, dc);
+  return peer ? to("services", name, { peer }) : to("services", name, {}, dc);
+}

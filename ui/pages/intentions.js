@@ -1,24 +1,23 @@
 // Intentions: which services may open connections to which others.
-import { ask, attempt, within } from "../api.js";
-import { button, confirm, h, link, status } from "../dom.js";
-import { cancel, editor } from "../editor.js";
+import { within } from "../api.js";
+import { h, link, status, tags } from "../dom.js";
 import { distinct, filters, matches } from "../filters.js";
 import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
-import { count, own, shown } from "../words.js";
+import { own, shown } from "../words.js";
+import { edit, managerOf, named } from "./intention.js";
 
 const ends = r => [r.query.get("source") ?? "", r.query.get("destination") ?? ""];
-const path = (source, destination, dc) =>
-  within("/v1/connect/intentions/exact?" + new URLSearchParams({ source, destination }), dc);
 
 export const title = r =>
   own({ new: "New intention", yes: ends(r).map(named).join(" → ") }, r.query.get("edit")) ?? "Intentions";
 export const trail = r => r.query.get("edit") && [link(to("intentions"), "Intentions")];
 /** @param {import("../route.js").Route} r @returns {Record<string, string>} */
-export const reads = r => (r.query.get("edit") === "new" ? {} : { all: within("/v1/connect/intentions", r.dc) });
-
-const named = name => (name === "*" ? "all services" : name);
+export const reads = r => ({
+  all: within("/v1/connect/intentions", r.dc),
+  ...(r.query.get("edit") === "new" && { services: within("/v1/catalog/services", r.dc) }),
+});
 
 /** sourceLink leads to where an intention is edited. The form writes local ones, so a peer's needs its config entry. */
 export const sourceLink = (i, name) =>
@@ -39,19 +38,19 @@ export function draw(view) {
     { query } = route,
     all = data.all ?? [],
     found = matches(query);
-  if (query.get("edit")) return form(view);
   const [source, destination] = ends(route);
+  if (query.get("edit")) return edit(view, source, destination);
   const rows = all.filter(
     i =>
       (!source || i.SourceName === source) &&
       (!destination || i.DestinationName === destination) &&
-      found([i.SourceName, i.DestinationName, i.Description].join(" ")),
+      found([i.SourceName, i.SourcePeer, i.DestinationName, i.Description, managerOf(i.Meta)].join(" ")),
   );
   return [
     h(
       "div",
       { class: "row" },
-      may("intention", "write") &&
+      may("intention", "write", null) &&
         link(to("intentions", "", { edit: "new" }), "New intention", { class: "button main" }),
       link(to("history", "", { kind: "entry", search: "service-intentions/" }), "History", { class: "button" }),
     ),
@@ -79,101 +78,9 @@ export function draw(view) {
               sourceLink(i, named(i.SourceName)),
               link(to("services", i.DestinationName, { view: "topology" }), named(i.DestinationName)),
               decision(i),
-              i.Description,
+              [managerOf(i.Meta) && tags(["managed by " + managerOf(i.Meta)]), i.Description],
             ],
           }),
         ],
   ];
-}
-
-const example = [{ Action: "allow", HTTP: { PathPrefix: "/public", Methods: ["GET"] } }];
-
-function form(view) {
-  const { data, may, route } = view,
-    isNew = route.query.get("edit") === "new",
-    [source, destination] = ends(route);
-  const now = data.all?.find(i => !i.SourcePeer && i.SourceName === source && i.DestinationName === destination);
-  const base = (data.base ??= isNew ? { SourceName: source, DestinationName: destination, Action: "allow" } : now);
-  const past = to("history", "", { kind: "entry", name: "service-intentions/" + destination });
-  if (!base)
-    return nothing("There is no such intention, or your token may not see it. ", link(past, "See its history."));
-  const action = data.action ?? (base.Permissions?.length ? "" : base.Action);
-  const submit = e => {
-    e.preventDefault();
-    const { from, into, description, permissions } = e.target.elements;
-    attempt(
-      view,
-      async () => {
-        if (now && now.ModifyIndex !== base.ModifyIndex)
-          throw new Error("Another client has changed this intention. Reload the page, and then change it.");
-        await ask("PUT", path(from.value.trim(), into.value.trim(), route.dc), {
-          Description: description.value,
-          ...(action ? { Action: action } : { Permissions: JSON.parse(permissions.value) }),
-        });
-      },
-      to("intentions"),
-    );
-  };
-  const remove = async () => {
-    const says = "The remaining intentions, or else the default policy, then apply to these connections.";
-    if (await confirm("Delete this intention?", [says], "Delete"))
-      attempt(view, () => ask("DELETE", path(source, destination, route.dc)), to("intentions"));
-  };
-  const field = (name, label, value, fixed) =>
-    h(
-      "label",
-      {},
-      label,
-      h("input", { name, value, readonly: fixed, required: name !== "description", autocomplete: "off" }),
-    );
-  const choice = (value, label) =>
-    h(
-      "label",
-      { class: "line" },
-      h("input", {
-        ...{ type: "radio", name: "action", value, checked: value === action },
-        onchange: () => {
-          data.action = value;
-          view.draw();
-        },
-      }),
-      label,
-    );
-  return h(
-    "form",
-    { onsubmit: submit },
-    !isNew && h("p", {}, link(past, "History of the intentions to " + named(destination))),
-    field("from", "Source: a service, or * for all", base.SourceName, !isNew),
-    field("into", "Destination: a service, or * for all", base.DestinationName, !isNew),
-    h(
-      "fieldset",
-      {},
-      h("legend", {}, "Connections"),
-      choice("allow", "are allowed"),
-      choice("deny", "are denied"),
-      choice("", "depend on each request (HTTP)"),
-    ),
-    !action &&
-      editor(view, {
-        name: "permissions",
-        label: "Permissions. The first one that matches a request applies.",
-        value: JSON.stringify(base.Permissions ?? example, null, 2),
-        language: "json",
-      }),
-    field("description", "Description", base.Description),
-    base.JWT &&
-      h(
-        "p",
-        { class: "soft" },
-        `It also requires a JSON Web Token from ${count(base.JWT.Providers.length, "provider")}.`,
-      ),
-    (isNew || may("intention", "write", destination)) &&
-      h(
-        "div",
-        { class: "row" },
-        h("button", { class: "main" }, "Save"),
-        cancel(view, to("intentions")),
-        !isNew && button("Delete…", remove, "danger"),
-      ),
-  );
 }

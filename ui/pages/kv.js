@@ -2,16 +2,24 @@
 import { ask, attempt, keyPath, within } from "../api.js";
 import { button, confirm, empty, facts, h, link, status, table } from "../dom.js";
 import { nothing } from "../rights.js";
-import { cancel, editor, indented } from "../editor.js";
+import { editor } from "../editor.js";
+import { input, select } from "../fields.js";
 import { filters, matches } from "../filters.js";
+import { form } from "../form.js";
+import { indented } from "../json.js";
+import * as kinds from "../kinds.js";
 import { exportFolder, importFolder, save } from "../keyfile.js";
-import { current, to } from "../route.js";
+import { to } from "../route.js";
+import { remove } from "../save.js";
 import { longTable } from "../table.js";
-import { bytesOf, textOf } from "../values.js";
+import { base64, bytesOf, textOf } from "../values.js";
 import { ago, count, moment, own } from "../words.js";
 import { versions } from "./versions.js";
 
 const isFolder = name => name === "" || name.endsWith("/");
+/** lists tells whether an address means a folder. A name that ends in a slash can be a key, too. */
+const lists = r => isFolder(r.name) && !(r.name && (r.query.get("edit") || r.query.get("view") === "value"));
+const keyAt = name => to("kv", name, isFolder(name) ? { view: "value" } : {});
 const parent = name => name.slice(0, name.lastIndexOf("/", name.length - 2) + 1);
 const last = name => name.slice(parent(name).length);
 
@@ -31,34 +39,34 @@ export const trail = ({ name }) =>
 export function reads(r) {
   if (r.query.get("edit") === "new") return {};
   const path = "/v1/kv/" + keyPath(r.name);
-  if (!isFolder(r.name)) return { entry: within(path, r.dc) };
+  if (!lists(r)) return { entry: within(path, r.dc) };
   return { keys: within(path + "?keys" + (r.query.get("nested") ? "" : "&separator=/"), r.dc) };
 }
 
-export const records = r =>
-  !r.query.get("edit") && !isFolder(r.name) && { kind: "key", name: r.name, limit: "20" };
+export const records = r => !r.query.get("edit") && !lists(r) && { kind: "key", name: r.name, limit: "20" };
 
 export const draw = view =>
-  view.route.query.get("edit") ? form(view) : isFolder(view.route.name) ? folder(view) : [key(view), versions(view)];
+  view.route.query.get("edit") ? edit(view) : lists(view.route) ? folder(view) : [key(view), versions(view)];
 
 function folder(view) {
   const { may, route } = view,
     { name, query, dc } = route,
     found = matches(query),
     nested = query.get("nested");
-  const all = (view.data.keys ?? []).filter(k => k !== name),
+  const keys = view.data.keys ?? [],
+    all = keys.filter(k => k !== name),
     rows = all.filter(k => found(k.slice(name.length)));
   const load = e => {
     const input = e.target;
-    attempt(view, () => importFolder(input.files[0], name, dc)).finally(() => (input.value = ""));
+    attempt(view, () => importFolder(input.files[0], route)).finally(() => (input.value = ""));
   };
   return [
     h(
       "div",
       { class: "row" },
-      may("key", "write", route.name) && link(to("kv", name, { edit: "new" }), "New key", { class: "button main" }),
+      may("key", "write", null) && link(to("kv", name, { edit: "new" }), "New key", { class: "button main" }),
       link(to("history", "", { kind: "key", search: name }), "History", { class: "button" }),
-      all.length > 0 && button("Export", () => attempt(view, () => exportFolder(name, dc))),
+      keys.length > 0 && button("Export", () => attempt(view, () => exportFolder(name, dc))),
       may("key", "write", route.name) &&
         h(
           "label",
@@ -74,9 +82,10 @@ function folder(view) {
         ),
       may("key", "write", route.name) &&
         name &&
-        all.length > 0 &&
+        keys.length > 0 &&
         button("Delete the folder…", () => removeFolder(view), "danger"),
     ),
+    keys.length > all.length && ownValue(view),
     all.length === 0 && !nested
       ? nothing("There are no keys here that your token may see.")
       : [
@@ -96,6 +105,18 @@ function folder(view) {
           }),
         ],
   ];
+}
+
+/** ownValue shows the key that has the name of the folder. Most such keys are empty, and only mark the folder. */
+function ownValue({ route, watch }) {
+  const { Value } = watch(within("/v1/kv/" + keyPath(route.name), route.dc)).body?.[0] ?? {},
+    text = Value && textOf(Value);
+  return h(
+    "div",
+    {},
+    h("p", {}, "This folder is also a key. ", link(keyAt(route.name), "Open its value")),
+    text && h("pre", { class: "value short", tabindex: 0, "aria-label": "Value" }, text),
+  );
 }
 
 /** The languages of values by how their names end. */
@@ -149,128 +170,66 @@ function key(view) {
   ];
 }
 
-function form(view) {
+function edit(view) {
   const { data, route } = view,
     isNew = route.query.get("edit") === "new";
-  const now = data.entry?.[0];
-  const base = (data.base ??= isNew ? { Key: route.name, Value: null, ModifyIndex: 0, Flags: 0 } : now);
-  if (!base) return empty("There is no such key.");
-  const changed = !isNew && now?.ModifyIndex !== base.ModifyIndex;
-  const name = data.name ?? base.Key,
-    value = textOf(base.Value) ?? "",
-    typed = data.edited?.value?.typed ?? value;
-  const submit = e => {
-    e.preventDefault();
-    const Value = base64(sameEnds(e.target.elements.value.value, value));
-    const conflict = isNew
-      ? "This key exists already. Open it to change it."
-      : "Another client has changed this key since you began. Look at the current value first.";
-    attempt(
-      view,
-      () => change({ Verb: "cas", Key: name, Value, Index: base.ModifyIndex, Flags: base.Flags }, route.dc, conflict),
-      to("kv", name),
-    );
-  };
-  const language = data.language ?? languageOf(name, typed);
-  return h(
-    "form",
-    { onsubmit: submit },
-    isNew &&
-      h(
-        "label",
-        {},
-        "Key",
-        h("input", {
-          ...{ name: "key", value: base.Key, required: true, autocomplete: "off", placeholder: "folder/name" },
-          oninput: e => {
-            data.name = e.target.value;
-            view.draw();
-          },
-        }),
-      ),
-    changed && conflict(view, base, now),
-    editor(view, { name: "value", label: "Value", value, language }),
-    h(
-      "div",
-      { class: "row" },
-      h("button", { class: "main" }, "Save"),
-      cancel(view, to("kv", route.name)),
-      h(
-        "label",
-        { class: "line" },
-        "Validate as",
-        h(
-          "select",
-          {
-            onchange: e => {
-              data.language = e.target.value;
-              view.draw();
-            },
-          },
-          ["", "json", "yaml", "hcl"].map(l =>
-            h("option", { value: l, selected: l === language }, l.toUpperCase() || "text"),
-          ),
-        ),
-      ),
-    ),
-  );
+  return form(view, {
+    kind: kinds.key,
+    now: kinds.key.content(data.entry?.[0]),
+    blank: isNew && { Key: route.name, Flags: 0, Value: "" },
+    missing: empty("There is no such key."),
+    write: true,
+    list: isNew ? to("kv", route.name) : keyAt(route.name),
+    next: (_, saved) => isNew && to("kv", saved.Key),
+    known: ["Key", "Value", "Flags", "LockIndex", "Session"],
+    fields,
+  });
 }
 
-/** conflict shows what another client has written meanwhile. */
-const conflict = (view, base, now) =>
-  h(
-    "div",
-    { class: "notice" },
-    now ? "Another client has changed this key. The current value is:" : "Another client has deleted this key.",
-    now && h("pre", {}, textOf(now.Value)),
-    now &&
-      button("Allow overwriting it", () => {
-        view.data.base = { ...base, ModifyIndex: now.ModifyIndex };
-        view.problem = "";
-        view.draw();
-      }),
-  );
+/** @param {import("../form.js").Fields} f */
+function fields(f) {
+  const { value: entry, ui } = f,
+    value = textOf(entry.Value),
+    language = ui.language ?? languageOf(entry.Key, value),
+    onchange = text => f.change(() => (entry.Value = base64(text))),
+    names = { "": "text", json: "JSON", yaml: "YAML", hcl: "HCL" };
+  return [
+    f.isNew && input(f, "Key", entry, "Key", { required: true, placeholder: "folder/name" }),
+    facts({ Flags: entry.Flags ? String(entry.Flags) : "", "Locked by": entry.Session }),
+    value === null
+      ? empty("The value is not text. As JSON, you can edit it in base64.")
+      : [
+          editor(f.view, { name: "value", label: "Value", value, language, onchange }),
+          select(f, "Validate as", names, language, l => (ui.language = l)),
+        ],
+  ];
+}
 
-async function removeKey(view, entry) {
-  const says = [
+function removeKey(view, entry) {
+  const loses = () => [
     `This deletes ${entry.Key}.`,
     entry.Session && `The session ${entry.Session} holds a lock on it.`,
-  ].filter(s => s);
-  if (!(await confirm("Delete this key?", says, "Delete"))) return;
-  const conflict = "Another client has changed this key meanwhile. It is still there.";
-  attempt(
-    view,
-    () => change({ Verb: "delete-cas", Key: entry.Key, Index: entry.ModifyIndex }, view.route.dc, conflict),
-    to("kv", parent(entry.Key)),
-  );
+  ];
+  remove(view, kinds.key, kinds.key.content(entry), loses, to("kv", parent(entry.Key)));
 }
 
-const removeFolder = view =>
-  attempt(view, async () => {
-    const { name, dc } = view.route,
-      here = location.hash,
-      keys = await ask("GET", within("/v1/kv/" + keyPath(name) + "?keys", dc));
-    const some = keys.slice(0, 10).map(k => [k]);
+function removeFolder(view) {
+  const { route } = view,
+    { name, dc } = route,
+    list = () => ask("GET", within("/v1/kv/" + keyPath(name) + "?keys", dc));
+  const work = async () => {
+    const keys = await list(),
+      some = keys.slice(0, 10).map(k => [k]);
     const says = [
       `This deletes ${count(keys.length, "key")}, and those that your token cannot see:`,
       table(["Key"], keys.length > 10 ? [...some, [`and ${count(keys.length - 10, "more", "more")}`]] : some, ""),
     ];
-    if (!(await confirm("Delete this folder?", says, "Delete " + count(keys.length, "key"), here))) return;
-    await change({ Verb: "delete-tree", Key: name }, dc, "");
-    if (current().name === name) location.hash = to("kv", parent(name));
-  });
-
-/** change carries out one operation. A transaction takes keys that no URL can have. */
-const change = (operation, dc, conflict) =>
-  ask("PUT", within("/v1/txn", dc), [{ KV: operation }]).catch(e => {
-    throw conflict && /index is stale/.test(e.message) ? new Error(conflict) : e;
-  });
-
-/** sameEnds gives lines the ends that they had. The browser changes them in what is edited. */
-const sameEnds = (text, before) => (before?.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text);
-
-function base64(text) {
-  let binary = "";
-  for (const byte of new TextEncoder().encode(text)) binary += String.fromCharCode(byte);
-  return btoa(binary);
+    if (!(await confirm("Delete this folder?", says, "Delete " + count(keys.length, "key"), route))) return "";
+    const counted = new Set(keys),
+      added = (await list()).find(k => !counted.has(k));
+    if (added) throw new Error(`Another client has created ${added} meanwhile. Nothing was deleted.`);
+    await kinds.transact([{ Verb: "delete-tree", Key: name }], dc);
+    return to("kv", parent(name));
+  };
+  attempt(view, work, address => address);
 }

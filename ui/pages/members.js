@@ -2,6 +2,7 @@
 import { ask, attempt, within } from "../api.js";
 import { button, confirm, empty, h, status, table } from "../dom.js";
 import { filters, matches } from "../filters.js";
+import { home } from "../route.js";
 import { longTable } from "../table.js";
 import { contact, count, plain, shown } from "../words.js";
 import { releases, upgradeOf } from "../upgrade.js";
@@ -11,7 +12,7 @@ export const reads = r => ({
   state: within("/v1/operator/autopilot/state", r.dc),
   servers: within("/v1/operator/raft/configuration", r.dc),
   members: "/v1/internal/ui/members",
-  log: "/v1/internal/ui/log",
+  ...(r.dc === home.datacenter && { log: "/v1/internal/ui/log" }),
 });
 export const extras = r => ({ upgrade: upgradeOf(r.dc) });
 
@@ -19,10 +20,12 @@ const health = { alive: "passing", suspect: "warning", leaving: "warning", faile
 
 export function draw(view) {
   const { data, route, may } = view,
-    pool = route.query.get("pool") || "LAN",
+    remote = route.dc !== home.datacenter,
+    pool = remote ? "WAN" : route.query.get("pool") || "LAN",
     found = matches(route.query),
     wanted = route.query.get("state");
-  const all = data.members?.[pool] ?? [];
+  const pools = remote ? { WAN: data.members?.WAN?.filter(m => m.Name.endsWith("." + route.dc)) ?? [] } : data.members,
+    all = pools?.[pool] ?? [];
   const rows = all.filter(m => (!wanted || m.State === wanted) && found([m.Name, m.Address, m.Version].join(" ")));
   const worstFirst = ["suspect", "failed", "leaving", "alive", "left"];
   rows.sort((a, b) => worstFirst.indexOf(a.State) - worstFirst.indexOf(b.State));
@@ -31,15 +34,26 @@ export function draw(view) {
     raft(view),
     h("section", { "data-key": "release" }, data.upgrade && releases(data.upgrade)),
     h("h2", {}, "Gossip"),
-    happened(data),
+    remote &&
+      h(
+        "p",
+        { class: "soft" },
+        `This agent is in ${home.datacenter}, so it cannot see the LAN pool of ${route.dc}. `,
+        `It lists the servers in the WAN pool. For all members, open the UI of an agent in ${route.dc}.`,
+      ),
+    happened(data, pools),
     filters(
       view,
-      { state: Object.keys(health).concat("left"), pool: ["WAN"] },
+      { state: Object.keys(health).concat("left"), ...(!remote && { pool: ["WAN"] }) },
       { pool: "this datacenter" },
       { WAN: "servers of all datacenters" },
     ),
     all.length === 0
-      ? empty(pool === "WAN" ? "This agent is not a server, so it is not in the WAN pool." : "There are no members.")
+      ? empty(
+          pool === "WAN" && !data.members?.WAN?.length
+            ? "This agent is not a server, so it is not in the WAN pool."
+            : "There are no members.",
+        )
       : longTable({
           view,
           caption: shown(rows, all, "member"),
@@ -68,9 +82,9 @@ export function draw(view) {
 }
 
 /** happened lists what has changed in the pools since the page is open. */
-function happened(data) {
+function happened(data, pools) {
   const now = new Map(
-    Object.entries(data.members ?? {}).flatMap(([pool, all]) => all.map(m => [pool + " " + m.Name, m.State])),
+    Object.entries(pools ?? {}).flatMap(([pool, all]) => all.map(m => [pool + " " + m.Name, m.State])),
   );
   const news = (data.news ??= []);
   for (const [who, state] of data.before ? now : []) {
@@ -165,8 +179,9 @@ async function remove(view, { Name, ID, Status }) {
 }
 
 async function forget(view, name, pool) {
-  const says = ["Its services are deregistered, as if it had left. It can join again."];
-  if (await confirm(`Remove ${name}?`, says, "Remove it"))
+  const says = ["Its services are deregistered, as if it had left. It can join again."],
+    where = { hash: location.hash, dc: home.datacenter }; // the pools are those of this agent
+  if (await confirm(`Remove ${name}?`, says, "Remove it", where, pool === "WAN"))
     attempt(view, () =>
       ask("PUT", `/v1/agent/force-leave/${encodeURIComponent(name)}${pool === "WAN" ? "?wan=1" : ""}`),
     );

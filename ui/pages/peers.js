@@ -1,6 +1,7 @@
 // Peers: other clusters, whose services this one may use, and the other way round.
 import { ask, attempt, within } from "../api.js";
 import { button, confirm, empty, h, status, table } from "../dom.js";
+import { draftOf } from "../drafts.js";
 import { count } from "../words.js";
 
 export const title = () => "Peers";
@@ -35,13 +36,22 @@ export function draw(view) {
   ];
 }
 
-const field = (name, label) => h("label", {}, label, h("input", { name, required: true, autocomplete: "off" }));
+function field(view, name, label) {
+  const { ui } = draftOf(view.route),
+    oninput = e => (ui[name] = e.target.value);
+  return h(
+    "label",
+    {},
+    label,
+    h("input", { name, value: ui[name] ?? "", oninput, required: true, autocomplete: "off" }),
+  );
+}
 
 /** invite makes a token, with which another cluster becomes a peer. */
 function invite(view) {
   const submit = e => {
     e.preventDefault();
-    const PeerName = e.target.elements.peer.value.trim();
+    const PeerName = draftOf(view.route).ui.peer.trim();
     attempt(view, async () => {
       const { PeeringToken } = await ask("POST", within("/v1/peering/token", view.route.dc), { PeerName });
       view.data.made = { PeerName, PeeringToken };
@@ -53,7 +63,7 @@ function invite(view) {
     h(
       "form",
       { class: "filters", onsubmit: submit },
-      field("peer", "Your name for it"),
+      field(view, "peer", "Your name for it"),
       h("button", {}, "Generate token"),
     ),
     made && [
@@ -67,8 +77,8 @@ function invite(view) {
 function accept(view) {
   const submit = e => {
     e.preventDefault();
-    const { name, token } = e.target.elements,
-      body = { PeerName: name.value.trim(), PeeringToken: token.value.trim() };
+    const { name, token } = draftOf(view.route).ui,
+      body = { PeerName: name.trim(), PeeringToken: token.trim() };
     attempt(view, () => ask("POST", within("/v1/peering/establish", view.route.dc), body));
   };
   return [
@@ -76,8 +86,8 @@ function accept(view) {
     h(
       "form",
       { class: "filters", onsubmit: submit },
-      field("name", "Your name for the other cluster"),
-      field("token", "Its token"),
+      field(view, "name", "Your name for the other cluster"),
+      field(view, "token", "Its token"),
       h("button", {}, "Connect"),
     ),
   ];

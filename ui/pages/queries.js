@@ -1,10 +1,12 @@
 // Prepared queries, and what one of them finds now.
 import { ask, attempt, within } from "../api.js";
-import { button, confirm, facts, h, link, status, table, tags } from "../dom.js";
+import { button, facts, h, link, status, table, tags } from "../dom.js";
 import { filters, matches } from "../filters.js";
-import { jsonForm } from "../jsonform.js";
+import { form } from "../form.js";
+import { query } from "../kinds.js";
 import { nothing } from "../rights.js";
 import { to } from "../route.js";
+import { remove } from "../save.js";
 import { longTable } from "../table.js";
 import { hostPort, shown } from "../words.js";
 
@@ -14,33 +16,33 @@ export const title = r => (isNew(r) ? "New query" : r.name ? "Prepared query" : 
 export const trail = r => (r.name || isNew(r)) && [link(to("queries"), "Prepared queries")];
 /** @param {import("../route.js").Route} r @returns {Record<string, string>} */
 export const reads = r =>
-  isNew(r) ? {} : { queries: within(r.name ? "/v1/query/" + encodeURIComponent(r.name) : "/v1/query", r.dc) };
+  isNew(r)
+    ? {}
+    : { [r.name ? "now" : "queries"]: within(r.name ? "/v1/query/" + encodeURIComponent(r.name) : "/v1/query", r.dc) };
 
 const blank = { Name: "nearest-web", Service: { Service: "web", OnlyPassing: true, Failover: { NearestN: 2 } } };
 
+const missing = () => nothing("There is no such query, or your token may not see it.");
+
 export function draw(view) {
   const { data, may, route } = view,
-    all = data.queries ?? [],
+    all = data.now ?? data.queries ?? [],
     path = "/v1/query" + (route.name && "/" + encodeURIComponent(route.name));
   if (route.query.get("edit"))
-    return jsonForm(view, {
-      now: all[0],
+    return form(view, {
+      kind: query,
+      now: query.content(route.name && all[0]),
       blank: isNew(route) && blank,
-      language: "json",
-      write: may("query", "write", all[0]?.Name),
+      missing: missing(),
+      write: may("query", "write", all[0]?.Name || null),
       list: to("queries", route.name),
-      save: async query => {
-        const saved = await ask(isNew(route) ? "POST" : "PUT", within(path, route.dc), query);
-        return to("queries", saved?.ID || route.name);
-      },
-      loses: "",
+      next: saved => saved?.ID && to("queries", saved.ID),
     });
-  if (route.name)
-    return all[0] ? one(view, all[0], path) : nothing("There is no such query, or your token may not see it.");
+  if (route.name) return all[0] ? one(view, all[0], path) : missing();
   const found = matches(route.query),
     rows = all.filter(q => found([q.Name, q.Service.Service, q.ID].join(" ")));
   return [
-    may("query", "write") &&
+    may("query", "write", null) &&
       h("div", { class: "row" }, link(to("queries", "", { edit: "new" }), "New query", { class: "button main" })),
     all.length === 0
       ? nothing(
@@ -74,10 +76,7 @@ function one(view, q, path) {
     attempt(view, async () => {
       data.result = await ask("GET", within(path + "/execute", dc));
     });
-  const remove = async () => {
-    if (await confirm("Delete this query?", ["Lookups that use it will fail."], "Delete"))
-      attempt(view, () => ask("DELETE", within(path, dc)), to("queries"));
-  };
+  const erase = () => remove(view, query, query.content(q), () => ["Lookups that use it will fail."], to("queries"));
   const { Service: s, Template: template } = q,
     other = s.Failover ?? {};
   return [
@@ -97,14 +96,16 @@ function one(view, q, path) {
       { class: "row" },
       !template?.Type && button("Run", run, "main"),
       may("query", "write", q.Name) && link(to("queries", q.ID, { edit: "yes" }), "Edit", { class: "button" }),
-      may("query", "write", q.Name) && button("Delete…", remove, "danger"),
+      may("query", "write", q.Name) && button("Delete…", erase, "danger"),
     ),
     data.result && [
       h("h2", {}, "Found in " + data.result.Datacenter),
       table(
         ["Instance", "Node", "Address", "Checks that do not pass"],
         data.result.Nodes.map(i => [
-          link(to("instance", i.Service.ID, { node: i.Node.Node }), i.Service.ID),
+          i.Service.PeerName
+            ? i.Service.ID
+            : link(to("instance", i.Service.ID, { node: i.Node.Node }, data.result.Datacenter), i.Service.ID),
           i.Node.Node,
           hostPort(i.Service.Address || i.Node.Address, i.Service.Port),
           (i.Checks ?? []).map(c => c.Status !== "passing" && status(c.Status, c.Name)),

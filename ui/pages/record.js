@@ -1,18 +1,18 @@
-// A role, an auth method or a binding rule, as JSON.
-import { ask, within } from "../api.js";
+// An auth method or a binding rule, as JSON. Roles have their addresses here too, and their form in role.js.
+import { within } from "../api.js";
 import { h, link } from "../dom.js";
-import { jsonForm } from "../jsonform.js";
+import { form } from "../form.js";
+import { authMethod, bindingRule } from "../kinds.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { own } from "../words.js";
+import * as role from "./role.js";
 
 /** What a new record may look like, which list has it, and what its deletion means. */
 const kinds = {
-  role: {
-    view: "roles",
-    blank: { Name: "", Description: "", Policies: [{ Name: "global-management" }] },
-    loses: "Tokens with this role lose what it permits.",
-  },
+  role: { view: "roles" },
   "auth-method": {
+    kind: authMethod,
     view: "auth-methods",
     blank: {
       Name: "sso",
@@ -27,9 +27,10 @@ const kinds = {
         ListClaimMappings: { groups: "groups" },
       },
     },
-    loses: "Logins through it will fail, and the tokens that it issued are revoked immediately.",
+    loses: "Logins through it will fail. Its binding rules are deleted, and the tokens that it issued are revoked.",
   },
   "binding-rule": {
+    kind: bindingRule,
     view: "binding-rules",
     blank: {
       AuthMethod: "sso",
@@ -52,23 +53,26 @@ export const trail = r => [link(to("access", "", { view: kinds[parts(r)[0]]?.vie
 /** @param {import("../route.js").Route} r @returns {Record<string, string>} */
 export function reads(r) {
   const [kind, name] = parts(r);
-  return name ? { now: within(`/v1/acl/${kind}/${encodeURIComponent(name)}`, r.dc) } : {};
+  return {
+    ...(name && { now: within(`/v1/acl/${kind}/${encodeURIComponent(name)}`, r.dc) }),
+    ...(kind === "role" && role.reads(r)),
+  };
 }
+export const asks = r => (parts(r)[0] === "role" ? role.asks(r) : {});
 
 export function draw(view) {
   const { data, may, route } = view,
     [kind, name] = parts(route),
     what = own(kinds, kind);
   if (!what) return h("p", {}, "There is no such kind of record.");
-  const path = within(`/v1/acl/${kind}${name ? "/" + encodeURIComponent(name) : ""}`, route.dc);
-  return jsonForm(view, {
-    now: data.now,
+  if (kind === "role") return role.draw(view, name);
+  return form(view, {
+    kind: what.kind,
+    now: what.kind.content(data.now),
     blank: !name && what.blank,
-    language: "json",
+    missing: nothing("It does not exist any more, or your token may not see it."),
     write: may("acl", "write"),
     list: to("access", "", { view: what.view }),
-    save: async record => void (await ask("PUT", path, record)),
-    remove: () => ask("DELETE", path),
-    loses: what.loses,
+    loses: () => [what.loses],
   });
 }

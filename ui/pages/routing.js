@@ -56,10 +56,13 @@ function after(chain, name) {
 function target(chain, id, when) {
   const t = chain.Targets[id];
   return box(
-    link(to("services", t.Service), t.Service + (t.ServiceSubset ? ", " + t.ServiceSubset : "")),
+    link(
+      to("services", t.Service, t.Peer ? { peer: t.Peer } : {}, (!t.Peer && t.Datacenter) || undefined),
+      t.Service + (t.ServiceSubset ? ", " + t.ServiceSubset : ""),
+    ),
     when,
     t.Subset?.Filter,
-    t.Datacenter !== chain.Datacenter && "in " + t.Datacenter,
+    t.Datacenter && t.Datacenter !== chain.Datacenter && "in " + t.Datacenter,
     t.Peer && "of the peer " + t.Peer,
   );
 }

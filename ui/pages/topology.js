@@ -1,4 +1,5 @@
 // The neighbours of a service: which call it, which it calls, and whether the intentions let them.
+import { within } from "../api.js";
 import { empty, h, link, status, table } from "../dom.js";
 import { share } from "../health.js";
 import { others, to } from "../route.js";
@@ -7,13 +8,21 @@ import { decision, sourceLink } from "./intentions.js";
 
 const most = 100; // neighbours at each side
 
-export function topology({ route, data, may }) {
+export function topology(view) {
+  const { route, data, may } = view;
   if (data.behind?.length > 0)
-    return [h("h2", {}, "Services behind this gateway"), h("div", { class: "cards" }, data.behind.map(neighbour))];
+    return [
+      h("h2", {}, "Services behind this gateway"),
+      h(
+        "div",
+        { class: "cards" },
+        data.behind.map(n => neighbour(n)),
+      ),
+    ];
   const permitted = data.intentions && allowed(own(data.intentions, route.name) ?? [], data.topology?.DefaultAllow),
-    here = map(route.name, data.topology, may),
+    here = map(view, route.dc, data.topology, may),
     elsewhere = others(route)
-      .map(dc => [dc, map(route.name, data["in " + dc], () => false)])
+      .map(dc => [dc, map(view, dc, data["in " + dc], () => false)])
       .filter(([, drawn]) => drawn);
   return [
     here || (elsewhere.length === 0 && unknown()),
@@ -24,8 +33,11 @@ export function topology({ route, data, may }) {
 }
 
 /** map draws the neighbours of a service in a datacenter; nothing if there are none. */
-function map(name, found, may) {
-  const [callers, called] = [found?.Downstreams ?? [], found?.Upstreams ?? []];
+function map(view, dc, found, may) {
+  const { name } = view.route,
+    across = (own(found?.RemoteDownstreams, view.route.dc) ?? []).map(n => ({ ...n, calls: view.route.dc })),
+    callers = [...(found?.Downstreams ?? []), ...across],
+    called = found?.Upstreams ?? [];
   if (callers.length + called.length === 0) return null;
   const side = (list, label, none, drawn) =>
     h(
@@ -50,7 +62,7 @@ function map(name, found, may) {
     h("div", { class: "box self" }, h("b", {}, name), h("small", { class: "soft" }, found.Protocol || "tcp")),
     side(called, `Upstreams: services that ${name} calls`, "Its proxies have no upstreams.", n => [
       verdict(n, may, name, n.Name),
-      neighbour(n),
+      n.Datacenter === dc ? neighbour(n) : remote(view, n),
     ]),
   );
 }
@@ -86,14 +98,22 @@ const described = n =>
     ? "routes to other services"
     : (gateways[n.Kind] ?? "") + (n.Verdict ? share(n.Verdict) + " healthy" : "no instances");
 
-const neighbour = n =>
+/** remote is an upstream in another datacenter, which alone knows its health. */
+function remote({ watch }, n) {
+  const { body, error } = watch(within("/v1/internal/ui/health/service/" + encodeURIComponent(n.Name), n.Datacenter)),
+    judged = { ...n, Verdict: body?.Service?.Total > 0 && body.Service },
+    health = error ? "its health cannot be read" : body ? described(judged) : "…";
+  return neighbour(judged, `in ${n.Datacenter}, ${health}`);
+}
+
+const neighbour = (n, says = described(n) + (n.calls ? ", calls it in " + n.calls : "")) =>
   h(
     "div",
     { class: "box" },
     link(to("services", n.Name, { view: "topology" }, n.Datacenter || undefined), n.Name),
     " ",
     n.Verdict && status(n.Verdict.Status),
-    h("small", { class: "soft" }, described(n)),
+    h("small", { class: "soft" }, says),
   );
 
 /** verdict tells whether connections are allowed, and leads to the intention that says so. */

@@ -2,14 +2,16 @@
 // service.
 import { ask, attempt, within } from "../api.js";
 import { button, confirm, h, link, table } from "../dom.js";
+import { stringify } from "../json.js";
+import { entry } from "../kinds.js";
 import { to } from "../route.js";
 import { subjectDiff } from "../values.js";
 import { count, plain } from "../words.js";
 
 /** writable tells whether the token may write an entry: it belongs to a service, the servers or the mesh. */
 export function writable(may, kind, name) {
-  if (kind === "service-intentions") return !name || may("intention", "write", name);
-  if (/^service-/.test(kind)) return !name || may("service", "write", name);
+  if (kind === "service-intentions") return may("intention", "write", name || null);
+  if (/^service-/.test(kind)) return may("service", "write", name || null);
   return may(kind.endsWith("-limit") ? "operator" : "mesh", "write");
 }
 
@@ -64,7 +66,7 @@ const unlinked = ({ Kind, Unlinked = [], UnlinkedCount: n }) =>
 
 /** undoChange makes a dry run, shows its diff, and carries it out if the user agrees. The record shows the outcome. */
 export function undoChange(view, r) {
-  const here = location.hash,
+  const here = view.route,
     send = DryRun => ask("PUT", within("/v1/history/undo", view.route.dc), { Index: r.Index, DryRun }),
     say = (kind, text) => void (view.data.outcome = { id: r.id, kind, text }),
     what = ` the ${r.Kind === "entry" ? "config entry" : r.Kind} ${r.Name}.`;
@@ -78,7 +80,16 @@ export function undoChange(view, r) {
       (plan.Old || plan.New) && subjectDiff(r.Kind, plan.Old, plan.New),
       unlinked(plan),
     ];
-    if (!(await confirm("Undo this change?", says, "Undo", here))) return;
+    if (
+      !(await confirm(
+        "Undo this change?",
+        says,
+        "Undo",
+        here,
+        r.Kind !== "entry" || entry.shared({ Kind: r.Name.split("/")[0] }),
+      ))
+    )
+      return;
     const done = await send(false);
     say("notice done", [`Done: ${verbs[done.Op][1]}${what} You can undo that, too.`, unlinked(done)]);
   };
@@ -87,7 +98,7 @@ export function undoChange(view, r) {
 
 /** definition shows what registers a deregistered service or node again. */
 export function definition(view, { Kind, Node, Registration: { Definition, MissingChecks = [], ChecksUnknown } }) {
-  const text = JSON.stringify(Kind === "service" ? { Service: Definition } : Definition, null, 2);
+  const text = stringify(Kind === "service" ? { Service: Definition } : Definition, 2);
   const named = c => `"${c.Name || c.CheckID}"` + (c.Type ? ` (${c.Type}${c.Interval ? ", " + c.Interval : ""})` : "");
   return [
     (ChecksUnknown || MissingChecks.length > 0) &&

@@ -1,10 +1,7 @@
-// Uses the web UI in a real browser as a person does. TestInBrowser runs it: browser.js ADDRESS TOKEN [FOLDER]. With a
-// folder, it also writes the screenshots there. It asks the test to stop and start a server by a line of output. With
-// ONLY=keyboard in the environment, it takes only the steps with such a name.
+// Uses the web UI in a real browser as a person does. TestInBrowser runs it, with the arguments of harness.js. It asks
+// the test to stop and start a server by a line of output.
 "use strict";
-const { chromium } = require("playwright-core");
 const assert = require("node:assert/strict");
-const { execFileSync } = require("node:child_process");
 const { once } = require("node:events");
 const { createServer, request } = require("node:http");
 const { check, config, fill, instance } = require("./shop.js");
@@ -12,7 +9,7 @@ const { provide } = require("./provider.js");
 const { visit } = require("./foreign.js");
 const history = require("./history.js");
 const upgrade = require("./upgrade.js");
-const [address, token, shots] = process.argv.slice(2);
+const { address, token, desktop, sees, look, run } = require("./harness.js");
 
 async function api(method, path, body, secret = token) {
   const answer = await fetch(address + path, {
@@ -25,9 +22,7 @@ async function api(method, path, body, secret = token) {
   return text && text !== "true" ? JSON.parse(text) : null;
 }
 
-const desktop = { width: 1200, height: 760 };
 let page;
-const sees = text => page.getByText(text).filter({ visible: true }).first().waitFor();
 const open = async (place, text) => {
   await page.goto(address + "/ui/#/dc1/" + place);
   await sees(text);
@@ -65,7 +60,7 @@ const places = {
   sessions: "shop/leader",
   queries: "nearest-shop",
   intentions: "Only what needs it",
-  "intentions?edit=yes&source=shop&destination=payments": "/v1/charge",
+  "intentions?edit=yes&source=shop&destination=payments": "HTTP permissions",
   config: "service-splitter",
   "config/service-router/shop": "/beta",
   peers: "Establish a peering",
@@ -505,21 +500,6 @@ const steps = {
   },
 };
 
-/** look checks a page on a desktop, and on a phone in the dark. The pages in the screenshots have all colours. */
-async function look(place, pictured = false) {
-  await page.locator("main[aria-busy=false]").waitFor(); // the last page may have had the same text
-  await accessible(place, ["wcag2a", "wcag2aa"]);
-  if (shots && pictured) await shot(place);
-  await page.emulateMedia({ colorScheme: "dark" });
-  await page.setViewportSize({ width: 375, height: 700 });
-  if (pictured) await accessible(place + " in the dark", ["cat.color"]);
-  const [needs, has] = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
-  assert(needs <= has, `${place} needs ${needs} pixels of a telephone's ${has}`);
-  if (shots && place === "overview") await shot("overview phone dark");
-  await page.emulateMedia({ colorScheme: "light" });
-  await page.setViewportSize(desktop);
-}
-
 /** recordElements runs in each page, and lists the tags of the elements that it builds. Unlike time, that does not vary. */
 function recordElements() {
   const create = document.createElement;
@@ -535,65 +515,7 @@ async function rowsBuilt(f) {
   return (await rows()) - before;
 }
 
-/** accessible has axe look for serious faults, if it is installed. */
-async function accessible(place, tags) {
-  let axe;
-  try {
-    axe = require("axe-core").source;
-  } catch {
-    return;
-  }
-  // It is still there after a change of the fragment.
-  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(axe);
-  const { violations } = await page.evaluate(
-    tags => globalThis.axe.run({ runOnly: tags, resultTypes: ["violations"] }),
-    tags,
-  );
-  const serious = violations.filter(v => ["serious", "critical"].includes(v.impact));
-  assert.deepEqual(
-    serious.map(v => v.id + ": " + v.nodes[0].html),
-    [],
-    place,
-  );
-}
-
-/** shot takes a screenshot. That of the overview has the whole page, because the leader is at its end. */
-async function shot(place) {
-  if (place === "overview") {
-    await sees("It keeps working if 1 server fails.");
-    const height = await page.evaluate(() => document.documentElement.scrollHeight);
-    await page.setViewportSize({ ...desktop, height });
-  }
-  await page.screenshot({ path: `${shots}/${place.replace(/\W+/g, "-").replace(/-$/, "")}.png` });
-}
-
-(async () => {
-  const executablePath = execFileSync("sh", ["-c", "command -v chromium"]).toString().trim();
-  const browser = await chromium.launch({ executablePath });
-  try {
-    page = await browser.newPage({ viewport: desktop });
-    await page.addInitScript(recordElements);
-    page.setDefaultTimeout(60000); // events come long before, but the machine may be busy
-    const faults = [];
-    page.on("pageerror", e => faults.push(e.stack));
-    page.on("console", m => {
-      if (/Content Security|trusted/i.test(m.text())) faults.push(m.text());
-    });
-    for (const [name, step] of Object.entries(steps)) {
-      if (process.env.ONLY && !name.match(process.env.ONLY)) continue;
-      const begin = Date.now();
-      await step().catch(async e => {
-        throw new Error(
-          `${name}: ${e.message}\nThe page: ${(await page.innerText("body")).replace(/\s+/g, " ").slice(0, 2000)}`,
-        );
-      });
-      assert.deepEqual(faults, [], name);
-      console.log(`${name}: ${Date.now() - begin} ms`);
-    }
-  } finally {
-    await browser.close();
-  }
-})().catch(e => {
-  console.log(e.message);
-  process.exit(1);
+run(steps, tab => {
+  page = tab;
+  return page.addInitScript(recordElements);
 });
