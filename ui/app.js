@@ -269,7 +269,10 @@ function start(page, route, end, data = {}, there = false) {
   /** @param {import("./stream.js").News} event */
   const news = event => {
     const { Name, Body, Error, Status } = event;
-    if (Name === "history") return ring(data.history, event);
+    if (Name === "history") {
+      ring(data.history, event);
+      return subscribe(); // the feed may do without the stream now
+    }
     if (Name.startsWith("/")) {
       watched.set(Name, { body: Body, error: Error });
       return draw();

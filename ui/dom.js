@@ -253,7 +253,7 @@ export function confirm(title, says, verb, where = current(), everywhere = false
       h(
         "form",
         { method: "dialog", class: "row" },
-        h("button", { value: "yes", class: verb === "Clone" ? "main" : "danger" }, verb),
+        h("button", { value: "yes", class: "danger" }, verb),
         h("button", { value: "no", autofocus: true }, "Cancel"),
       ),
     );

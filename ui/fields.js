@@ -157,8 +157,9 @@ const mostChoices = 100; // the search finds the others
  * @param {string} name of the list of links in the record
  * @param {any[]} all
  * @param {(id: string) => string} pageOf
+ * @param {any} create the link to the form for a new one; this draft waits meanwhile
  */
-export function choose(f, name, all, pageOf) {
+export function choose(f, name, all, pageOf, create) {
   const { value, ui } = f,
     noun = name.toLowerCase(),
     links = value[name] ?? [],
@@ -203,9 +204,10 @@ export function choose(f, name, all, pageOf) {
   });
   return group(
     name,
+    f.write && h("div", { class: "corner" }, create),
     links.length > 0
       ? h("ul", { class: "chips" }, links.map(chip))
-      : h("p", { class: "soft chips" }, all.length > 0 ? "None." : `There are no ${noun}.`),
+      : h("p", { class: "soft chips" }, all.length > 0 ? "None chosen." : `There are no ${noun}.`),
     f.write &&
       all.length > 0 &&
       h(

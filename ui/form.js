@@ -77,11 +77,7 @@ export function form(view, what) {
       "form",
       { class: "record", onsubmit: submit },
       draft.base && !same(now, draft.base) && conflict(view, kind, now),
-      h(
-        "div",
-        { "data-key": asJSON ? "json" : "fields" },
-        asJSON ? json(f, what, draft) : [fields?.(f), others(f, what)],
-      ),
+      h("div", {}, asJSON ? json(f, what, draft) : [fields?.(f), others(f, what)]),
       buttons,
       write && scope(route.dc, kind.shared(record ?? draft.value), "Saving"),
     ),

@@ -1,16 +1,15 @@
 // What tokens and roles have in common: policies, identities and templated policies.
 import { within } from "../api.js";
-import { h } from "../dom.js";
+import { h, link } from "../dom.js";
 import { add, choose, datacenters, group, input, items, select } from "../fields.js";
 import { field } from "../kinds.js";
 import { home, to } from "../route.js";
 
 export const reads = r => ({ policies: within("/v1/acl/policies", r.dc), roles: within("/v1/acl/roles", r.dc) });
 export const anonymous = "00000000-0000-0000-0000-000000000002";
-export const asks = r => ({
-  templates: within("/v1/acl/templated-policies", r.dc),
-  defaults: within(`/v1/acl/token/${anonymous}?expanded`, r.dc), // it names the default policy
-});
+export const asks = r => ({ templates: within("/v1/acl/templated-policies", r.dc) });
+// An expanded token names the default policy.
+export const extras = r => ({ defaults: within(`/v1/acl/token/${anonymous}?expanded`, r.dc) });
 export const known = ["Policies", "ServiceIdentities", "NodeIdentities", "TemplatedPolicies"];
 
 export const policyAt = id => to("policy", id);
@@ -37,7 +36,7 @@ export function grants(f) {
     input(f, "Datacenter of the node", n, "Datacenter", { required: true, trim: true }),
   ];
   return [
-    choose(f, "Policies", view.data.policies ?? [], policyAt),
+    choose(f, "Policies", view.data.policies ?? [], policyAt, link(to("policy", "", { edit: "new" }), "New policy")),
     (f.write || some) &&
       group(
         "Identities and templated policies",

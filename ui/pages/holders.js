@@ -52,8 +52,13 @@ function describe(kind, record, roles, answers, most) {
     rows.length > 0
       ? h("p", {}, `${unknown.length > 0 ? "At least " : ""}${all} ${all === "1 token" ? "has" : "have"} it.`)
       : unknown.length === 0 && h("p", {}, "No token has it."),
-    unknown.length > 0 && h("p", { class: "notice" }, `Who has it in ${unknown.join(", ")} could not be read.`),
-    table(["Holder", "How"], rows.slice(0, most), ""),
+    unknown.length > 0 &&
+      h(
+        "p",
+        { class: answers.some(a => a.error) ? "notice" : "soft" },
+        `Who has it in ${unknown.join(", ")} is not known.`,
+      ),
+    table(["Who", "Through"], rows.slice(0, most), ""),
     rows.length > most && h("p", { class: "soft" }, `And ${rows.length - most} more.`),
   ];
 }
@@ -62,9 +67,8 @@ function describe(kind, record, roles, answers, most) {
 export function holders(view, kind, record, roles = []) {
   const { dc } = view.route,
     answers = questions(kind, record, roles, dc).map(q => ({ ...q, ...view.watch(q.path) })),
-    waiting = answers.some(a => a.dc === dc && a.body === undefined && !a.error),
     late = answers.filter(a => a.body === undefined && !a.error);
-  if (waiting || (late.length > 0 && answers.every(a => !a.body?.length))) return h("p", { class: "soft" }, "Loading…");
+  if (late.some(a => a.dc === dc)) return h("p", { class: "soft" }, "Loading…");
   return describe(kind, record, roles, answers, 200);
 }
 
@@ -74,7 +78,10 @@ export async function losers(view, kind, record) {
   const roles = kind === "policy" ? await ask("GET", within("/v1/acl/roles?policy=" + record.ID, route.dc)) : [];
   const read = async q => {
     const limit = q.dc === route.dc ? undefined : AbortSignal.timeout(patience);
-    return { ...q, body: await ask("GET", q.path, undefined, limit).catch(() => undefined) };
+    return ask("GET", q.path, undefined, limit).then(
+      body => ({ ...q, body }),
+      error => ({ ...q, error }),
+    );
   };
   const answers = await Promise.all(questions(kind, record, roles, route.dc).map(read));
   return [`Whoever has ${record.Name} loses what it permits.`, describe(kind, record, roles, answers, 8)];

@@ -92,13 +92,18 @@ function fields(f) {
       end("Source: a service, or * for all", "SourceName"),
       end("Destination: a service, or * for all", "DestinationName"),
     ),
+    input(f, "Description", i, "Description"),
     taken && h("p", { class: "notice" }, "There is such an intention. ", link(open, "Open it")),
     f.isNew && managed(sibling?.Meta, "destination's intentions"),
     group(
       "Connections",
-      choice("allow", "are allowed"),
-      choice("deny", "are denied"),
-      choice("", "depend on each request (HTTP)"),
+      h(
+        "div",
+        { class: "options" },
+        choice("allow", "are allowed"),
+        choice("deny", "are denied"),
+        choice("", "depend on each request (HTTP)"),
+      ),
     ),
     !action &&
       group(
@@ -107,13 +112,12 @@ function fields(f) {
           "p",
           { class: "soft" },
           "The first one that matches a request decides. ",
-          "Other requests follow the next intention that matches, or the default policy.",
+          "If none matches, the default policy does, and no other intention.",
         ),
         protocol(f),
         items(f, "Permission", i, "Permissions", (p, n) => permission(f, p, n)),
         h("div", { class: "row" }, add(f, "Add permission", i, "Permissions", blankPermission)),
       ),
-    input(f, "Description", i, "Description"),
     jwt(sibling?.JWT, "All callers need a JWT"),
   ];
 }

@@ -1,6 +1,6 @@
 // What a token or role may do in sum: the rules of all that it has, merged as the servers merge them.
 import { ask, within } from "../api.js";
-import { h, link, status, table } from "../dom.js";
+import { empty, h, link, status } from "../dom.js";
 import { field } from "../kinds.js";
 import { home } from "../route.js";
 import { own } from "../words.js";
@@ -105,24 +105,27 @@ export function permitted(view, record) {
     error = all.find(s => s.error)?.error,
     waiting = all.some(s => !s.rules && !s.error),
     byDefault = { allow: "allows everything else, except managing ACLs", deny: "denies everything else" };
-  const source = ({ label, role }) =>
-    h("div", {}, label.cloneNode?.(true) ?? label, role && h("small", {}, " by role " + role));
-  const row = r => [[about(r)], status(levels[r.access], r.access), r.from.map(source)];
+  const source = ({ label, role }) => h("small", {}, label.cloneNode?.(true) ?? label, role && " by role " + role);
+  const row = r => h("li", {}, status(levels[r.access], r.access), h("div", {}, about(r), r.from.map(source)));
   return h(
     "section",
-    { class: "beside", "aria-labelledby": "sum", "aria-busy": String(waiting), tabindex: 0 },
+    { class: "beside", "aria-labelledby": "sum", "aria-busy": String(waiting) },
     h("h2", { id: "sum" }, "What it may do", home.datacenters.length > 1 && " in " + dc),
     error && h("p", { class: "notice" }, "This is incomplete. ", error),
     !record
       ? h("p", { class: "soft" }, "This shows once the JSON is valid.")
-      : table(["On", "Access", "From"], rules.slice(0, most).map(row), waiting || error ? "" : "It has no rules."),
+      : rules.length > 0
+        ? h("ul", {}, rules.slice(0, most).map(row))
+        : !waiting && !error && empty("It has no rules."),
     rules.length > most && h("p", {}, `And ${rules.length - most} more rules.`),
     h(
       "p",
       { class: "soft" },
       rules.length > 1 && "The most specific rule decides. Write includes read. ",
+      rules.some(r => r.resource === "service") && "Reading a service includes its intentions. ",
+      rules.some(r => r.resource === "operator") && "Without their own rules, mesh and peering follow operator. ",
       `The default policy ${byDefault[view.data.defaults?.AgentACLDefaultPolicy] ?? "decides everything else"}.`,
     ),
-    elsewhere.length > 0 && [h("h3", {}, "Not valid in " + dc), elsewhere.map(source)],
+    elsewhere.length > 0 && [h("h3", {}, "Not valid in " + dc), h("div", {}, elsewhere.map(source))],
   );
 }

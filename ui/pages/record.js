@@ -48,7 +48,8 @@ const parts = r => {
   return at < 0 ? [r.name, ""] : [r.name.slice(0, at), r.name.slice(at + 1)];
 };
 
-export const title = r => (parts(r)[1] ? "" : "New ") + parts(r)[0].replace("-", " ");
+export const title = r =>
+  ((parts(r)[1] ? "" : "New ") + parts(r)[0].replace("-", " ")).replace(/^./, first => first.toUpperCase());
 export const trail = r => [link(to("access", "", { view: kinds[parts(r)[0]]?.view }), "Access")];
 /** @param {import("../route.js").Route} r @returns {Record<string, string>} */
 export function reads(r) {
@@ -59,6 +60,7 @@ export function reads(r) {
   };
 }
 export const asks = r => (parts(r)[0] === "role" ? role.asks(r) : {});
+export const extras = r => (parts(r)[0] === "role" ? role.extras(r) : {});
 
 export function draw(view) {
   const { data, may, route } = view,

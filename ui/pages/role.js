@@ -9,7 +9,7 @@ import { grants, known, roleAt } from "./grants.js";
 import { holders, losers } from "./holders.js";
 import { permitted } from "./permitted.js";
 
-export { asks, reads } from "./grants.js";
+export { asks, extras, reads } from "./grants.js";
 
 /** @param {import("../app.js").View} view @param {string} id empty: the role is new */
 export function draw(view, id) {

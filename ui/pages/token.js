@@ -18,7 +18,7 @@ export const reads = r => ({
   ...granted.reads(r),
   ...(r.name && { now: within("/v1/acl/token/" + encodeURIComponent(r.name), r.dc) }),
 });
-export const { asks } = granted;
+export const { asks, extras } = granted;
 
 const time = t => t && new Date(t).toLocaleString("en", { dateStyle: "medium", timeStyle: "long", hourCycle: "h23" });
 
@@ -75,7 +75,7 @@ function fields(f) {
       }),
       tick(f, `Only for this datacenter (${view.route.dc})`, t.Local, on => (t.Local = on)),
     ],
-    choose(f, "Roles", view.data.roles ?? [], granted.roleAt),
+    choose(f, "Roles", view.data.roles ?? [], granted.roleAt, link(to("record", "role", { edit: "new" }), "New role")),
     granted.grants(f),
   ];
 }

@@ -15,7 +15,7 @@ const value = async key => (await raw("GET", "/v1/kv/" + key + "?raw")).text;
 async function sum() {
   await drawn();
   await page.locator(".beside[aria-busy=false]").waitFor();
-  return (await page.locator(".beside tbody tr").allInnerTexts()).map(row => row.replace(/\s+/g, " ").trim());
+  return (await page.locator(".beside li").allInnerTexts()).map(row => row.replace(/\s+/g, " ").trim());
 }
 
 const steps = {
@@ -46,7 +46,7 @@ const steps = {
     await click("Add service identity");
     await label("Service").fill("shop");
     await save();
-    await look("form role", false);
+    await look("form role");
 
     await inMain("Access");
     await inMain("Tokens");
@@ -57,8 +57,8 @@ const steps = {
     await click("Add templated policy");
     await label("Template").selectOption("builtin/dns");
     assert.deepEqual((await sum()).slice(0, 2), [
-      "keys shop/… write shop-config by role storefront",
-      "keys shop/secrets/… deny shop-config by role storefront",
+      "write keys shop/… shop-config by role storefront",
+      "deny keys shop/secrets/… shop-config by role storefront",
     ]);
     await look("form token", true);
     await save();
@@ -186,7 +186,7 @@ const steps = {
     }
   },
 
-  async "a reader sees all that a token has, and its sum is what the servers decide"() {
+  async "a reader sees all that a token has, and what that permits in sum"() {
     const Rules =
         '{"key": {"a \\"b\\"": {"policy": "write"}}, "operator": "read", "node_prefix": {"": {"policy": "deny"}}}',
       policies = [
@@ -202,12 +202,12 @@ const steps = {
     await loginAs(await secretWith("auditor", 'acl = "read"'));
     await open("dc1/token/" + mixed.AccessorID, "Not valid in dc1");
     assert.deepEqual(await sum(), [
-      'key a \\"b\\" write json',
-      "mesh read builtin/api-gateway door",
-      "all nodes deny json",
-      "operator read json",
-      "all services read builtin/api-gateway door",
-      "service door write builtin/api-gateway door",
+      'write key a \\"b\\" json',
+      "read mesh builtin/api-gateway door",
+      "deny all nodes json",
+      "read operator json",
+      "read all services builtin/api-gateway door",
+      "write service door builtin/api-gateway door",
     ]);
     assert.doesNotMatch(await text(), /Save|Copy the secret|Clone|Delete/);
     await look("form token read");
