@@ -868,3 +868,17 @@ func TestWithoutEffect(t *testing.T) {
 	require.Contains(t, warnings[0], "client_addr is empty")
 	require.Contains(t, warnings[1], "acl.tokens.agent has no effect")
 }
+
+func TestOnlyALiteralAdvertisedAddressMayFloat(t *testing.T) {
+	t.Parallel()
+	for hcl, fails := range map[string]bool{
+		``:                             true,
+		`fail_on_lost_address = false`: false,
+		`advertise_addr = "10.0.0.1"`:  false,
+		`advertise_addr = "10.0.0.1", fail_on_lost_address = true`: true,
+		`advertise_addr = "{{ print \"10.0.0.1\" }}"`:              true,
+	} {
+		require.Equal(t, fails, load(t, "-hcl", hcl).Agent.Node.Agent.FailOnLostAddress, hcl)
+	}
+	require.False(t, load(t, "-advertise", "10.0.0.1").Agent.Node.Agent.FailOnLostAddress)
+}

@@ -14,6 +14,8 @@ import (
 
 func (b *builder) addressKeys() []key {
 	p := &b.out.Agent
+	advertised, _ := b.written["advertise_addr"].(string)
+	literal := advertised != "" && !strings.Contains(advertised, "{{")
 	return []key{
 		{name: "bind_addr", to: &p.Bind, def: netip.MustParseAddr(when(b.dev, "127.0.0.1", "0.0.0.0")), flag: "bind",
 			shown: "BindAddr", help: "Address to listen on for gossip and server RPC. It is also the source address of " +
@@ -21,6 +23,9 @@ func (b *builder) addressKeys() []key {
 		{name: "advertise_addr", to: &p.Advertise, flag: "advertise", shown: "AdvertiseAddrLAN",
 			help: "Address that is advertised to other agents; by default bind_addr. If that is a wildcard, it is the " +
 				"host's only private IPv4 or public IPv6 address on an interface that is up."},
+		{name: "fail_on_lost_address", to: &p.Node.Agent.FailOnLostAddress, def: !literal,
+			help: "Mark the instances at the advertised address as critical once the host has lost that address. If " +
+				"advertise_addr is a literal address, which may be a floating one, the default is false."},
 		{name: "client_addr", to: &b.client, def: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, flag: "client",
 			help: "Addresses to listen on for HTTP, HTTPS, DNS and gRPC."},
 		{name: "addresses.http", to: &b.httpOn,

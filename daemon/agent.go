@@ -273,9 +273,13 @@ func (a *Agent) openNode() error {
 	if err != nil {
 		return err
 	}
+	watch, err := a.newAddressWatch(&cfg.Agent)
+	if err != nil {
+		return err
+	}
 	seed := prng.New(uint64(time.Now().UnixNano())).Fork(a.id).Uint64()
 	a.runner, err = runner.New(cfg, runner.Options{Disk: a.disk, Files: a.files, Host: a.tasks, Log: a.log, Seed: seed,
-		Restore: restore, Event: a.onEvent, Certify: a.certify, Foreign: a.foreign.take, Delays: a.cfg.Delays,
+		Restore: watch.before(restore), Event: a.onEvent, Certify: a.certify, Foreign: a.foreign.take, Delays: a.cfg.Delays,
 		Prove: (&login.Verifier{Datacenter: a.cfg.Node.Datacenter, Network: a.cfg.Network, Log: loglimit.New(a.log)}).Check})
 	if err != nil {
 		return err
@@ -290,6 +294,7 @@ func (a *Agent) openNode() error {
 	a.onClose(a.stopRunner)
 	a.onClose(a.endJobs)
 	go a.watchRunner()
+	go watch.run()
 	if a.uses != nil {
 		go a.recordUses()
 	}

@@ -187,6 +187,11 @@ func localStats(s *local.State) map[string]string {
 	stats := map[string]string{"check_monitors": "0", "check_ttls": strconv.Itoa(ttls),
 		"checks": strconv.Itoa(len(checks)), "services": strconv.Itoa(len(s.Services()))}
 	maps.Copy(stats, denialStats(s.Denials()))
+	if lost, fails := s.LostAddress(); fails {
+		stats["address_lost"] = "critical"
+	} else if lost {
+		stats["address_lost"] = "served"
+	}
 	if taken := s.TakenChecks(); taken != nil {
 		stats["checks_taken"] = describeTaken(taken)
 	}

@@ -15,6 +15,13 @@ func (n *Node) drainAgent() bool {
 	if len(out.Persist)+len(out.Start)+len(out.Stop) > 0 || out.ServicesChanged {
 		n.env.Agent(AgentTask{Persist: out.Persist, Start: out.Start, Stop: out.Stop, ServicesChanged: out.ServicesChanged})
 	}
+	if out.OwnsAddress != nil {
+		var own []byte
+		if *out.OwnsAddress {
+			own = []byte(n.cfg.Address)
+		}
+		n.env.Save(SavedAddress, own)
+	}
 	for _, l := range out.Logs {
 		n.log(agentLevels[l.Level], "agent", l.Message, l.Args...)
 	}
@@ -62,7 +69,7 @@ func (n *Node) syncCommand(op local.Op) {
 	})
 }
 
-// reportSynced tells the leader that this agent's failed node may turn healthy.
+// reportSynced tells the leader that this agent's node may turn healthy.
 func (n *Node) reportSynced(op local.Op) {
 	synced := wire.Synced{Node: n.cfg.Name, ID: n.cfg.ID, Incarnation: n.lan.Local().Incarnation}
 	n.askToSync(&wire.Request{Token: op.Token, Procedure: &wire.CoordinateUpdate{Synced: synced}}, func(resp *wire.Response) {

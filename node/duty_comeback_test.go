@@ -97,7 +97,8 @@ func TestUnconfirmedMemberIsNamedUntilItsPortIsOpen(t *testing.T) {
 	require.True(t, c.servesWeb())
 
 	c.intercept = nil
-	c.until("it is confirmed", func() bool { return c.nodeHealth("n6") == catalog.HealthPassing })
+	c.until("it is confirmed", func() bool { return c.boss().Unconfirmed().Count == 0 })
+	require.Equal(t, catalog.HealthPassing, c.nodeHealth("n6"))
 	require.Nil(t, told())
 }
 
@@ -150,15 +151,16 @@ func TestBootstrapNamesTheServerThatDoesNotCount(t *testing.T) {
 
 func TestCrashDoesNotChangeTheHealthBehindAFirewall(t *testing.T) {
 	t.Parallel()
-	for name, health := range map[string]string{"closed from the start": "", "closed later": catalog.HealthPassing} {
+	const health = catalog.HealthPassing
+	for name, fromStart := range map[string]bool{"closed from the start": true, "closed later": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, 3)
-			if health == "" {
+			if fromStart {
 				c.closeToServers("n6")
 			}
 			x := c.start(false, func(*Config) {})
-			c.pass(5 * time.Second)
+			c.until("it is healthy", func() bool { return c.nodeHealth("n6") == health })
 			c.closeToServers("n6")
 			for range 2 {
 				x.offerWeb()

@@ -95,6 +95,8 @@ const (
 	// SavedMember is the node's name and address in the LAN pool (swim.Former). It shows whether this data directory is
 	// a copy.
 	SavedMember = "member"
+	// SavedAddress is the advertised address if that has been on an interface of the host, and otherwise empty.
+	SavedAddress = "address"
 	// SavedCluster is the agent's identity.Affiliation.
 	SavedCluster = "cluster"
 	// SavedFormer names the release that a server was upgraded from (Config.FormerLevel).

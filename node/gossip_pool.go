@@ -156,6 +156,9 @@ func (n *Node) drainPool(p *pool) bool {
 	if p == n.lan && out.Refuted {
 		n.local.MayHaveFailed(n.now)
 	}
+	if p == n.lan && out.Probed {
+		n.local.Probed(n.now)
+	}
 	if len(out.Events) > 0 || out.Proofs {
 		n.gossipChanged(p)
 		n.askOthersThan(out.Events)

@@ -15,7 +15,7 @@ import (
 const maxUnconfirmed = 10
 
 // Unconfirmed names the live members that have not responded to this agent for some ten seconds. Each agent asks the
-// servers, and the leader also asks each member whose health it has to write.
+// servers. The leader also asks each member whose health it has to write, and each client agent that has refuted a suspicion.
 func (n *Node) Unconfirmed() wire.Unconfirmed { return firstUnconfirmed(n.lan.Unconfirmed()) }
 
 func firstUnconfirmed(all []swim.Member) wire.Unconfirmed {

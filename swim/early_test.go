@@ -37,3 +37,33 @@ func TestProveEarly(t *testing.T) {
 		require.Equal(t, test.want, w.prove(asker, victim.name), name)
 	}
 }
+
+// A member that nobody can probe refutes each suspicion. It is listed, and keeps the proof that it had.
+func TestRefutingMemberIsListedUntilItResponds(t *testing.T) {
+	t.Parallel()
+	w := newNetwork(t, 1)
+	w.cluster(5, Config{ProveEarly: func(*Update) bool { return true }})
+	w.run(20 * time.Second)
+	asker, victim := w.peers[0], w.peers[3]
+	w.prove(asker, victim.name)
+	w.run(time.Second)
+	w.cut = func(_, to *peer) bool { return to == victim }
+	refute := func() {
+		m, _ := asker.Member(victim.name)
+		for _, s := range []State{StateSuspect, StateAlive} {
+			m.State, m.From = s, w.peers[1].name
+			m.Incarnation++
+			w.forge(asker, m.Update)
+		}
+	}
+	for range 12 {
+		refute()
+		w.run(time.Second)
+	}
+	require.Len(t, asker.Unconfirmed(), 1)
+	require.Equal(t, victim.name, asker.Unconfirmed()[0].Name)
+	require.Equal(t, Confirmed, w.prove(asker, victim.name))
+	w.cut = nil
+	w.run(2 * time.Second)
+	require.Empty(t, asker.Unconfirmed())
+}

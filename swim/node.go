@@ -275,7 +275,7 @@ func (n *Node) Output() Output {
 // HasOutput tells whether Output has anything.
 func (n *Node) HasOutput() bool {
 	o := &n.out
-	return len(o.Packets)+len(o.Streams)+len(o.Events)+len(o.Joined)+len(o.Notices)+len(o.UserEvents)+len(o.Questions)+len(o.Replies) > 0 || o.Incarnation != 0 || o.Refuted || o.Left || o.Proofs || o.Stop != nil
+	return len(o.Packets)+len(o.Streams)+len(o.Events)+len(o.Joined)+len(o.Notices)+len(o.UserEvents)+len(o.Questions)+len(o.Replies) > 0 || o.Incarnation != 0 || o.Refuted || o.Probed || o.Left || o.Proofs || o.Stop != nil
 }
 
 // Never is the deadline of a Node that waits for nothing.

@@ -49,6 +49,8 @@ func (n *Node) onPing(p *Packet, stream bool) {
 		n.stats.InvalidMessages++
 		return
 	}
+	// A ping may also come back over a connection that this member has opened, which shows nothing about its address.
+	n.out.Probed = n.out.Probed || !stream || n.net.inbound.id != 0
 	first := n.net.correction(n.members.get(m.From))
 	// Its own claim goes first if the ping was wrong about it. cfg.has(Corrections) would also require the rule Buddy.
 	if n.owesCorrection && n.cfg.Without&Corrections == 0 || n.members.leaving() {

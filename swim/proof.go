@@ -48,7 +48,7 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	return Unproven
 }
 
-// Unconfirmed lists, by name, the live members that Prove has long been asking in vain. They refute each suspicion, or
+// Unconfirmed lists, by name, the live members that this node has long been asking in vain. They refute each suspicion, or
 // other members reach them, but neither this node nor a witness does.
 func (n *Node) Unconfirmed() (list []Member) {
 	for i := range n.prover.inquiries {
@@ -75,6 +75,8 @@ const (
 	maxEarly = 64
 	// slowFor is how long a member is treated as slow after it refuted a suspicion.
 	slowFor = 10 * time.Minute
+	// doubtFor is how long a doubt outlasts the member's failure. A member that nobody can probe often fails and returns.
+	doubtFor = time.Minute
 	// maxSlow bounds the members that are treated as slow. At the bound, all are.
 	maxSlow = 1024
 )
@@ -94,6 +96,8 @@ type inquiry struct {
 	until time.Duration // then it is retried
 	tries int
 	early bool // of a suspect: it lasts as long as the suspicion, and no Prove waits for it
+	// doubt marks an early inquiry that goes on after the suspect's refutation, only so that Unconfirmed can list the member.
+	doubt bool
 	// overdue tells that Unconfirmed lists the member. A later suspicion does not end that, because such members get many.
 	overdue bool
 }
@@ -152,6 +156,7 @@ func (v *prover) onResponse(p *Packet) bool {
 	switch m := v.members.get(q.claim.Name); {
 	case nack && !showsOtherNode(p.Updates, q.claim): // a helper got no response
 	case q.early:
+		v.out.Proofs = v.out.Proofs || q.overdue
 		v.inquiries = slices.Delete(v.inquiries, i, i+1)
 	case v.asksHolder(q) && nack:
 		v.conclude(i, Unanswered)
@@ -201,9 +206,14 @@ func (v *prover) retry() {
 			continue
 		}
 		v.inquiries = slices.Delete(v.inquiries, 0, 1)
+		if q.doubt && m.isGone() { // it waits for the member's return
+			q.until = v.now + v.cfg.ProbeTimeout
+			v.inquiries = append(v.inquiries, q)
+			continue
+		}
 		pressed++
 		// A member that has died is a suspect by now, and cannot refute that.
-		if !q.overdue && !q.early && q.tries >= unconfirmedTries && m.claim.State == StateAlive {
+		if !q.overdue && (!q.early || q.doubt) && q.tries >= unconfirmedTries && m.claim.State == StateAlive {
 			q.overdue, v.out.Proofs = true, true
 		}
 		v.inquire(q, m, pressed <= maxPressed)
@@ -216,6 +226,10 @@ func (v *prover) retry() {
 
 // isOver reports whether an inquiry that has timed out need not be retried.
 func (v *prover) isOver(q *inquiry, m *member) bool {
+	if q.doubt {
+		moved := m.claim.ID != q.claim.ID || m.claim.Addr != q.claim.Addr
+		return moved || m.isGone() && m.age(v.now) > doubtFor || !v.cfg.ProveEarly(q.claim)
+	}
 	if q.early {
 		return m.claim.State != StateSuspect
 	}
@@ -247,6 +261,18 @@ func (v *prover) onChange(m *member, old *Update) {
 	}
 	if old.State == StateSuspect {
 		v.concludeEarly(m, old)
+		v.startDoubt(m)
+	}
+}
+
+// startDoubt keeps asking a member that has refuted a suspicion. A refutation shows that the member can send, and not that
+// anybody reaches its address.
+func (v *prover) startDoubt(m *member) {
+	asks := func(q inquiry) bool { return q.doubt && q.claim.Name == m.claim.Name }
+	if m.claim.State == StateAlive && v.cfg.ProveEarly != nil && v.cfg.ProveEarly(m.claim) && len(v.inquiries) < maxEarly &&
+		!slices.ContainsFunc(v.inquiries, asks) {
+		// The first ping is only a datagram, because a stream would use the connection that has brought the refutation.
+		v.inquire(inquiry{seq: nonce(v.rng), claim: m.claim, early: true, doubt: true}, m, false)
 	}
 }
 
@@ -273,7 +299,7 @@ func (v *prover) concludeEarly(m *member, old *Update) {
 			v.slow[c.Name] = v.now + slowFor
 		}
 	}
-	i := slices.IndexFunc(v.inquiries, func(q inquiry) bool { return q.early && q.claim.Name == c.Name })
+	i := slices.IndexFunc(v.inquiries, func(q inquiry) bool { return q.early && !q.doubt && q.claim.Name == c.Name })
 	if i < 0 {
 		return
 	}

@@ -197,6 +197,8 @@ type Output struct {
 	Incarnation uint64
 	// Refuted tells that the new Incarnation refutes a claim about this member, so others may have taken it for failed.
 	Refuted bool
+	// Probed tells that a ping for this member has arrived, so another member reaches its advertised address.
+	Probed bool
 	// Proofs tells that Prove, Unconfirmed or AbsenceOf may have a new result.
 	Proofs bool
 	// Stop, if not nil, tells why this member must stop: it is the second live node of its ID or its name, or

@@ -266,8 +266,15 @@ func (r *Reconciler) liveMembers(l Leadership, live []poolMember, reg memberReco
 func (r *Reconciler) evictNamesake(l Leadership, m swim.Member, reg memberRecords) bool {
 	node := reg.node(m.Name)
 	if m.State != swim.StateAlive || node == nil || node.ID == "" || r.same(node, m) ||
-		reg.check(m.Name) == nil || reg.critical(m.Name) || !r.roster.Confirmed(m) {
+		reg.check(m.Name) == nil || reg.critical(m.Name) {
 		return false
+	}
+	// A report needs node:write, with which the agent could also deregister the node.
+	if !r.roster.Confirmed(m) && !r.hasOwnWord(m) {
+		return false
+	}
+	if c := r.back[m.Name]; c != nil {
+		c.synced = false // the agent has yet to replace the node's records
 	}
 	r.mark(l, reg, r.failure(node), nameTaken, "id", m.ID, "other", node.ID)
 	return true
@@ -279,11 +286,13 @@ func (r *Reconciler) onAlive(l Leadership, m swim.Member, reg memberRecords) {
 		return
 	}
 	synced, waited := r.comeback(m)
+	synced = synced && reg.has(m)                // an agent also reports while another node has its name
 	switch confirmed := r.roster.Confirmed(m); { // another pass follows once the member itself has confirmed its identity
 	case confirmed && (synced || waited):
 		r.mark(l, reg, cmd, memberJoined)
-	case synced && waited && reg.has(m):
-		r.restoreUnconfirmed(l, m, reg)
+	case reg.has(m) && r.hasOwnWord(m):
+		cmd.Service, cmd.Check.Output = nil, unconfirmedOutput // only gossip says that it is a server
+		r.mark(l, reg, cmd, "member does not respond to the servers, but its agent has synced, marking health alive")
 	}
 }
 

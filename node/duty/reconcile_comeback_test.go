@@ -70,3 +70,29 @@ func TestReportCountsOnlyForThePresentLife(t *testing.T) {
 	s.pass()
 	require.Empty(t, s.pass(), "only gossip has that address")
 }
+
+// reported has the agent of n1 report a sync, after a pass that could not confirm it.
+func reported(t *testing.T, names string) *scene {
+	s := newScene(swim.StateAlive).with("unconfirmed " + names)
+	s.members[0].Incarnation = 7
+	require.Empty(t, s.pass())
+	require.Equal(t, wire.OK, s.Reconciler.OnSynced(n1Synced).Code)
+	return s
+}
+
+func TestOwnWordGivesAnUnconfirmedNodeItsHealth(t *testing.T) {
+	t.Parallel()
+	s := reported(t, "no-check")
+	require.Equal(t, "again in 3.95s", s.pass())
+	require.Equal(t, "n1 passing", s.pass())
+
+	require.Equal(t, "n1 passing", newScene(swim.StateAlive).with("no-check").pass(), "a confirmed node does not wait")
+}
+
+func TestOwnWordFailsTheFormerHolderOfAName(t *testing.T) {
+	t.Parallel()
+	s := reported(t, "other-id")
+	require.Equal(t, "again in 3.95s", s.pass())
+	require.Equal(t, "n1 critical, again in 50ms", s.pass())
+	require.Empty(t, s.with("critical").pass(), "the instances of the former agent must not turn healthy")
+}

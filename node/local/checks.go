@@ -98,7 +98,7 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	}
 	id := keyOf(def.ID)
 	c, before := l.checks[id], l.predecessorOf(id)
-	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig))
+	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig || def.ofAgent))
 	l.noteTaken(id, record.ServiceID)
 	if c != nil {
 		l.moveTo(c, record.ServiceID)

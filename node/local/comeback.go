@@ -12,11 +12,11 @@ import (
 // (node/duty/DESIGN.md). It covers the 3 s by which Consul's agents and earlier releases delay theirs.
 const ComebackTime = 4 * time.Second
 
-// comeback is the agent's part in making its failed node healthy: it syncs, and then reports that to the leader.
+// comeback is the agent's part in making its node healthy: it syncs, and then reports that to the leader.
 type comeback struct {
-	due     bool   // the last full sync found serfHealth critical, and no report has followed
+	due     bool   // the last full sync did not find this agent's node healthy, and no report has followed
 	report  uint64 // the Op of the report under way, or 0
-	reports int    // since serfHealth is critical
+	reports int    // since it last did
 	// hurryUntil is when the leader stops waiting, if this agent's last refutation was that of a failure.
 	hurryUntil time.Duration
 	refuted    bool // since the servers last responded to a full sync
@@ -62,20 +62,21 @@ func (l *State) hasUrgentChanges() bool {
 	return false
 }
 
-// compared takes the checks that a full sync has found.
+// compared takes the checks of this agent's node that a full sync has found.
 func (c *comeback) compared(checks []*catalog.HealthCheck) {
-	c.due = slices.ContainsFunc(checks, func(h *catalog.HealthCheck) bool {
-		return h.CheckID == catalog.SerfCheckID && h.Status == catalog.HealthCritical
+	c.due = !slices.ContainsFunc(checks, func(h *catalog.HealthCheck) bool {
+		return h.CheckID == catalog.SerfCheckID && h.Status != catalog.HealthCritical
 	})
 	if !c.due {
 		c.reports = 0
 	}
 }
 
-// reportSynced sends the report that is due, once the servers have responded to each change.
+// reportSynced sends the report that is due, once the servers have responded to each change. If the catalog keeps the name for
+// another node, the agent can make no change, and its report asks for the name.
 func (l *State) reportSynced() {
 	s := &l.sync
-	if c := &s.comeback; c.due && c.report == 0 && len(s.queue) == 0 && len(s.flights) == 0 {
+	if c := &s.comeback; c.due && c.report == 0 && len(s.flights) == 0 && (len(s.queue) == 0 || s.foreign) {
 		c.due, c.report = false, s.nextID()
 		l.out.Requests = append(l.out.Requests, Op{ID: c.report, Token: l.tokens.Agent, Synced: true})
 	}

@@ -156,3 +156,25 @@ func TestAgentBacksOffAgainAfterItsHurry(t *testing.T) {
 	w.local.ServerUp(w.now)
 	require.Less(t, w.lose(time.Minute), 12)
 }
+
+func TestAgentReportsWhileItsNodeHasNoHealthOrAnotherID(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		spoil   func(*oracle)
+		reports bool
+	}{
+		"healthy":    {func(*oracle) {}, false},
+		"no check":   {func(o *oracle) { o.unconfirmed = true }, true},
+		"another ID": {func(o *oracle) { o.node.ID, o.reserved = "other", true }, true},
+	} {
+		w := synced(t)
+		test.spoil(w.oracle)
+		w.now = w.local.NextDeadline()
+		w.local.Tick(w.now)
+		reported := false
+		for w.drain(); len(w.ops) > 0; w.reply(0, delivered) {
+			reported = reported || w.ops[0].Synced
+		}
+		require.Equal(t, test.reports, reported, name)
+	}
+}

@@ -83,6 +83,9 @@ type CheckDefinition struct {
 
 	// TCPFallback is dialled if TCP fails. It is no key: only the agent sets it, for a runner.
 	TCPFallback string `json:"-"`
+
+	// ofAgent marks the check of a lost address. It is never saved, because a rollback would restore it for good.
+	ofAgent bool
 }
 
 const (

@@ -37,6 +37,7 @@ func (l *State) compared(reply Reply) {
 	}
 	l.sync.resumed = true
 	if l.sync.foreign {
+		l.sync.comeback.compared(nil)
 		return // these records are another agent's, unless the catalog gives this one the name
 	}
 	l.startWatch(reply.Answers[0].Index)
@@ -49,7 +50,9 @@ func (l *State) compared(reply Reply) {
 	l.reviewClaims(reply.Answers[0].Filtered || reply.Answers[1].Filtered)
 	l.compareServices(services)
 	l.compareChecks(checks)
-	l.sync.comeback.compared(checks)
+	if known { // the leader usually confirms a new node before the full sync that follows its registration
+		l.sync.comeback.compared(checks)
+	}
 }
 
 // NameIsTaken reports whether the catalog has another node under this agent's name.

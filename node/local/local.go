@@ -12,6 +12,7 @@ import (
 	"concord/catalog"
 	"concord/internal/invariant"
 	"concord/internal/prng"
+	"concord/internal/tick"
 )
 
 // State has the true state of a node's own services and checks, and keeps the catalog in step with it
@@ -47,6 +48,7 @@ type State struct {
 	aliasesStale bool // a check changed that an alias may follow
 	reviving     bool // checks that are added now were registered earlier, and start as critical
 	sync         syncer
+	address      address
 
 	exposing    map[key]exposing // by the proxies that do it
 	told        map[key]struct{} // the proxies for which a configuration entry says it
@@ -150,6 +152,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) *State {
 		nodeChecks: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
 		exposing: map[key]exposing{}, running: map[key]CheckDefinition{}, runnersDirty: map[key]struct{}{},
 		persistSet: map[persistKey]uint64{}, unrestored: map[key]bool{}, claims: claims{},
+		address: address{own: cfg.HadAddress, missing: tick.Never},
 	}
 }
 
@@ -183,6 +186,8 @@ func (l *State) fired(t timerKey) {
 		l.reap()
 	case timerFirstResult:
 		l.firstResultDue(l.checks[t.group.id])
+	case timerAddress:
+		l.loseAddress()
 	}
 }
 
@@ -192,6 +197,9 @@ func (l *State) NextDeadline() time.Duration { return l.timers.next() }
 // settle ends every input: it brings aliases up to date, and sends requests that may leave now.
 func (l *State) settle() {
 	l.promote()
+	if l.aliasesStale && l.address.lost { // a service or a check has changed
+		l.reviewAddressChecks()
+	}
 	if l.aliasesStale {
 		l.expose()
 	}

@@ -65,7 +65,7 @@ func (l *State) persistOp(k persistKey) PersistOp {
 		}
 		op.Service = &def
 	case PersistCheck:
-		if c := l.check(k.id); c != nil && !c.bundled && !c.fromConfig {
+		if c := l.check(k.id); c != nil && !c.bundled && !c.fromConfig && !c.def.ofAgent {
 			def := c.def
 			op.Check = &def
 		}

@@ -20,6 +20,7 @@ const (
 	timerAlias                            // ask for the state of another node
 	timerReap                             // look for services that are critical for too long
 	timerFirstResult                      // a check has to have a result since the agent's start
+	timerAddress                          // the advertised address has been missing for too long
 )
 
 // timerKey names a timer: its kind and the check or group that it belongs to, if any.

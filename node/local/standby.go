@@ -138,7 +138,9 @@ func (l *State) serviceStandsBy(def ServiceDefinition, fromConfig bool) {
 }
 
 func (l *State) displaceCheck(c *check) {
-	l.checkStandsBy(standbyCheck{c.def, c.bundled, c.fromConfig})
+	if !c.def.ofAgent {
+		l.checkStandsBy(standbyCheck{c.def, c.bundled, c.fromConfig})
+	}
 	l.dropCheck(c.key())
 }
 

@@ -198,7 +198,9 @@ func (l *State) dispatch() {
 		return
 	}
 	if !s.nodeInSync && !s.nodeDenied {
-		l.claim()
+		if l.claim(); s.foreign {
+			l.reportSynced()
+		}
 		return
 	}
 	if l.reportNodeHealth() {

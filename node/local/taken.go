@@ -48,11 +48,11 @@ func (s *service) forgetLostCheck() {
 	}
 }
 
-// isWatched tells whether a service has a check, apart from maintenance mode and from one ID.
+// isWatched tells whether a service has a check, apart from maintenance mode, a lost address and one ID.
 func (l *State) isWatched(service, except key) bool {
 	return slices.ContainsFunc(l.members[service], func(id key) bool {
 		c := l.check(id)
-		return c != nil && id != except && !isMaintenance(c.def.ID)
+		return c != nil && id != except && !isMaintenance(c.def.ID) && !c.def.ofAgent
 	})
 }
 

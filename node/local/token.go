@@ -69,7 +69,7 @@ func (l *State) checkToken(c *check) (string, Role) {
 		return string(c.def.Token), RoleCheck
 	}
 	if s := l.services[keyOf(c.record.ServiceID)]; s != nil {
-		return l.tokenOr(s.def.Token, c.fromConfig)
+		return l.tokenOr(s.def.Token, c.fromConfig || c.def.ofAgent && s.fromConfig)
 	}
 	return l.tokenOr(nil, c.fromConfig)
 }

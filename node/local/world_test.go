@@ -22,8 +22,10 @@ type oracle struct {
 	checks   map[string]*catalog.HealthCheck
 	other    map[string]*catalog.HealthCheck // checks of node "other", which has a service "far"
 	reserved bool                            // the node keeps its name
-	writes   int
-	index    uint64 // of answers; with 0 there are no watches
+	// unconfirmed tells that the leader gives the node no serfHealth.
+	unconfirmed bool
+	writes      int
+	index       uint64 // of answers; with 0 there are no watches
 }
 
 func newOracle() *oracle {
@@ -116,6 +118,9 @@ func (o *oracle) answer(q catalog.Query) catalog.Answer {
 		for _, c := range from {
 			copied := *c
 			list = append(list, &copied)
+		}
+		if q.Node != "other" && o.node != nil && !o.unconfirmed && from["serfhealth"] == nil {
+			list = append(list, &catalog.HealthCheck{Node: q.Node, CheckID: catalog.SerfCheckID, Status: catalog.HealthPassing})
 		}
 		sort.Slice(list, func(i, j int) bool { return list[i].CheckID < list[j].CheckID })
 		return catalog.Answer{Value: list}

@@ -52,6 +52,13 @@ func (h *Host) SetAddrs(addrs ...netip.Addr) {
 	h.addrs = slices.Clone(addrs)
 }
 
+// HasAddress tells whether the host has an address (network.Interfaces).
+func (h *Host) HasAddress(addr netip.Addr) (bool, error) {
+	h.n.mu.Lock()
+	defer h.n.mu.Unlock()
+	return slices.Contains(h.addrs, addr), nil
+}
+
 // Received is how many bytes have arrived from other hosts, with their headers.
 func (h *Host) Received() int {
 	h.n.mu.Lock()

@@ -60,3 +60,9 @@ func Or(n Network) Network {
 	}
 	return n
 }
+
+// Interfaces is a [Network] that knows the addresses of its host, as the network of the operating system does.
+type Interfaces interface {
+	// HasAddress tells whether an interface that is up has the address.
+	HasAddress(netip.Addr) (bool, error)
+}

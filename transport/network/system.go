@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"concord/internal/interfaces"
 	"concord/internal/loopback"
 )
 
@@ -21,6 +22,8 @@ func (system) Listen(address string, o Options) (net.Listener, error) {
 	l := net.ListenConfig{KeepAlive: o.KeepAlive}
 	return l.Listen(context.Background(), loopback.Network("tcp", address), address)
 }
+
+func (system) HasAddress(addr netip.Addr) (bool, error) { return interfaces.Has(addr) }
 
 func (system) ListenPacket(address string) (PacketConn, error) {
 	at, err := net.ResolveUDPAddr("udp", address)

@@ -50,7 +50,7 @@ var otherTopics = map[string]string{
 	"the use of doctor": "agent-silent agent-runs no-server-data token-refused token-weak services-unchecked " +
 		"tokens-unchecked peerings-unchecked",
 	"hosts":    "disk-full growth-refused disk-slow data-unwritable files-few clock-skew log-grows",
-	"gossip":   "views-differ udp-lost gossip-keys gossip-open member-unconfirmed",
+	"gossip":   "views-differ udp-lost gossip-keys gossip-open member-unconfirmed address-lost",
 	"services": "service-down service-unknown service-degraded service-flapping service-lost node-failing maintenance",
 	"tokens and certificates": "token-stray token-local-manager agent-token-denied service-token-denied acl-open " +
 		"certificate-ends root-ends renewal-fails gateway-certificate-ends handshake-fails",

@@ -3,6 +3,7 @@ package agenttest
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,6 +25,8 @@ func TestWrongAdvertisedAddressIsNamed(t *testing.T) {
 			a.Start()
 		}
 		address := wrong.String() + ":8301"
+		refusal := regexp.MustCompile("Missing check 'serfHealth' registration.*" + x.Name + " at " + address + ".*advertise_addr")
+		w.await("a refused session", func() bool { return refusal.MatchString(x.as(RootToken, "PUT /v1/session/create", "{}").Body) })
 		server.awaitGauge(1, "members.unconfirmed")
 		server.awaitGauge(1, "members.unconfirmed.member", x.Name, address)
 		require.Regexp(w, "WARN.*advertise_addr.*"+x.Name+" at "+address, server.Log())
@@ -31,8 +34,7 @@ func TestWrongAdvertisedAddressIsNamed(t *testing.T) {
 			out, _ := a.CLI("doctor", "-token="+RootToken)
 			require.Regexp(w, "(?s)"+x.Name+" is alive in gossip.*"+address+".*set its advertise_addr", out)
 		}
-		require.Regexp(w, "Missing check 'serfHealth' registration.*"+x.Name+" at "+address+".*advertise_addr",
-			string(x.as(RootToken, "PUT /v1/session/create", "{}").Body))
+		w.await("a session on the agent's own word", func() bool { return x.as(RootToken, "PUT /v1/session/create", "{}").OK() })
 
 		x.Stop()
 		x.Config = append(config, fmt.Sprintf(`advertise_addr = "%s"`, right))

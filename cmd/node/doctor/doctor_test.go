@@ -298,6 +298,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_agent":"its node (ACL not found)"},`),
 		"service-token-denied": one("a cannot use the check token to sync the check disk.", "/v1/agent/self",
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_check":"the check disk"},`),
+		"address-lost": one("DNS still returns the instances at that address", self,
+			`"Stats":{`, `"Stats":{"agent":{"address_lost":"served"},`),
 		"check-taken": one("At a, a service counts as healthy without any check: web has lost it.", self,
 			`"Stats":{`, `"Stats":{"agent":{"checks_taken":"web has lost it"},`),
 		"dns-token-denied": one("DNS at a finds no service: it uses the dns token, which may read no node.", "/v1/agent/self",

@@ -191,6 +191,7 @@ var rules = []rule{
 	{"node-failing", Warning, "A check of a node that is not a failed server fails.", failingNodes, nil,
 		"DNS omits the node's services. Repair it, or run 'PROGRAM force-leave NAME' if it is gone for good."},
 	unconfirmedRule,
+	lostAddressRule,
 	wanKeyRule,
 	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
 		"or the primary was never joined.", unexplainedDatacenters, nil,

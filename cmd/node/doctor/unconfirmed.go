@@ -6,13 +6,26 @@ import (
 	"net/url"
 
 	"concord/api/endpoint"
+	"concord/node/local"
 	"concord/wire"
 )
 
 var unconfirmedRule = rule{"member-unconfirmed", Warning,
 	"A member is alive in gossip, but has not responded to the servers for ten seconds.", unconfirmedMembers, nil,
 	"At that agent, " + wire.UnconfirmedRemedy + ". In a container, advertise the host's address, and publish the port. " +
-		"Until then its services stay in DNS, and sessions there may fail."}
+		"Until then its services stay in DNS, unless its host has lost the address, and its sessions may end."}
+
+var lostAddressRule = rule{"address-lost", Warning,
+	"The host of an agent that you named has lost the address that the agent advertises.",
+	each(func(v *view) string {
+		effect := map[string]string{"critical": "The instances at that address are critical.",
+			"served": "DNS still returns the instances at that address, because fail_on_lost_address is off."}
+		if text := effect[v.self.Stats["agent"]["address_lost"]]; text != "" {
+			return fmt.Sprintf("The host of %s has lost the address %s. %s", v.name(), v.self.DebugConfig.AdvertiseAddrLAN, text)
+		}
+		return ""
+	}), nil,
+	"At that agent, " + local.LostAddressRemedy + "."}
 
 // readUnconfirmed asks the leader. Errors are left to the other reads, which need the same permission and route.
 func readUnconfirmed(ctx context.Context, api API) endpoint.Unconfirmed {

@@ -1,0 +1,79 @@
+package agenttest
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
+)
+
+// renumbering returns a cluster whose first client agent has the instances "here" and "elsewhere", each with a narrow token.
+// That agent's configuration has one more line, in which %s is its address.
+func renumbering(w *World, line string) (server, x *Agent) {
+	c := w.NewCluster(Spec{Servers: 1, Clients: 2, ACL: true})
+	server, x = c.Servers[0], c.Clients[0]
+	x.Config = append(x.Config, fmt.Sprintf(line, x.IP))
+	for _, a := range c.Agents() {
+		a.Start()
+	}
+	w.await("the first token", func() bool { return x.as(RootToken, "PUT /v1/kv/ready", "").OK() })
+	for name, address := range map[string]string{"here": "", "elsewhere": "192.0.2.1"} {
+		token := server.create("/v1/acl/token", fmt.Sprintf(`{"ServiceIdentities": [{"ServiceName": %q}]}`, name))
+		body := fmt.Sprintf(`{"Name": %q, "Address": %q}`, name, address)
+		require.True(w, x.as(token.SecretID, "PUT /v1/agent/service/register", body).OK())
+		server.awaitInstances(name, 1)
+	}
+	return server, x
+}
+
+func (a *Agent) awaitInstances(service string, count int) {
+	a.w.await(fmt.Sprint(count, " of ", service, " in DNS"), func() bool {
+		return len(a.lookup(service+".service.consul", dns.TypeA).Answer) == count
+	})
+}
+
+// Both remedies of address-lost bring the instance back.
+func TestHostThatLosesItsAddressLeavesDNS(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		server, x := renumbering(w, "# it binds to %s")
+		first, second := x.IP, w.NewIP()
+		lose := func() {
+			x.Host.SetAddrs(second)
+			server.awaitText("/v1/health/checks/here?token="+RootToken, "_address_lost:here", true)
+			require.Empty(w, server.lookup("here.service.consul", dns.TypeA).Answer)
+			require.Contains(w, x.finding("address-lost", "-token="+RootToken).What, first.String()+". The instances")
+		}
+		lose()
+		x.Host.SetAddrs(first)
+		server.awaitInstances("here", 1)
+		require.Nil(w, x.finding("address-lost", "-token="+RootToken))
+
+		lose()
+		x.Crash()
+		x.Move(second)
+		x.Start()
+		server.awaitInstances("here", 1)
+		require.Equal(w, second.String(), server.lookup("here.service.consul", dns.TypeA).Answer[0].(*dns.A).A.String())
+	})
+}
+
+func TestLiteralAddressFailsInstancesOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	for setting, served := range map[string]int{"": 1, "\nfail_on_lost_address = true": 0} {
+		Run(t, func(w *World) {
+			server, x := renumbering(w, `advertise_addr = "%s"`+setting)
+			x.Crash()
+			x.Host.SetAddrs(w.NewIP())
+			x.IP = netip.IPv4Unspecified()
+			x.Start()
+			require.Contains(w, x.Log(), "The host has lost the advertised address")
+			x.awaitFinding("address-lost", "-token="+RootToken)
+			server.awaitFinding("member-unconfirmed", "-token="+RootToken)
+			server.awaitInstances("elsewhere", 1)
+			server.awaitInstances("here", served)
+		})
+	}
+}
