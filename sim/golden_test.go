@@ -16,7 +16,7 @@ import (
 	"concord/sim/invariants"
 )
 
-var update = flag.Bool("update", false, "rewrite testdata/golden.txt")
+var update = flag.Bool("update", false, "rewrite testdata/golden.txt or testdata/health.txt")
 
 const (
 	goldenFile = "testdata/golden.txt"

@@ -87,6 +87,7 @@ type Host struct {
 	withholdsUntil time.Duration                      // only its datacenter's servers get its responses before
 	expelled       bool                               // an operator has asked for its removal while it runs
 	stale          *staleServer                       // a recovery has replaced it
+	site           site
 
 	loop    *eventLoop    // nil: inputs take no time
 	work    work          // of all its lives

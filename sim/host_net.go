@@ -33,7 +33,9 @@ func (h *Host) deliver(from *Host, e transport.Envelope) {
 		h.w.tracer.drop(e.Payload, "the receiver is down")
 		return
 	}
-	e.From = from.endpoint(e.Class)
+	if e.From = from.endpoint(e.Class); e.Class == transport.Gossip && from.site.source != "" {
+		e.From = transport.Addr(from.site.source)
+	}
 	if h.holds(e) || h.w.interrupter != nil && h.w.interrupter.loses(from, h, &e) {
 		return
 	}

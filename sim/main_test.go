@@ -46,7 +46,7 @@ func selected(given map[string]bool, pattern string) string {
 // flagReaders are the tests that read each flag of this package.
 var flagReaders = map[string][]string{"seed": {"TestSeed"}, "preset": {"TestSeed", "TestSmoke"}, "seeds": {"TestSmoke"},
 	"set": {"TestSeed", "TestSmoke"}, "without": {"TestSeed", "TestSmoke"},
-	"update": {"TestGolden"}, "interrupt": {"TestInterruptedRepairs"}}
+	"update": {"TestGolden", "TestHealthCases"}, "interrupt": {"TestInterruptedRepairs"}}
 
 // checkFlags refuses a flag if no test that reads it will run.
 func checkFlags(given map[string]bool, pattern string, short bool) error {

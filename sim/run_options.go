@@ -80,6 +80,8 @@ type Options struct {
 	Locks bool `json:"locks,omitempty"`
 	// Starts replaces most workloads with services at the client agents, which must be healthy exactly if they are fit.
 	Starts bool `json:"starts,omitempty"`
+	// Health replaces the workloads and faults with one case of a host's address, firewall and agent. See healthSuite.
+	Health string `json:"health,omitempty"`
 	// Turnover replaces most workloads with checks that the catalog follows the machines, and that user events arrive.
 	Turnover bool `json:"turnover,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.

@@ -25,6 +25,7 @@ var presets = map[string]func(seed uint64) Options{
 	"turnover": turnover,
 	"survivor": surviving,
 	"starts":   starts,
+	"health":   judgingHealth,
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
 	"damage":   damaging,
@@ -58,6 +59,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	turnover names, addresses and IDs change hands, wall clocks are set, and machines are suspended
 //	survivor one server returns alone after a power failure, and the logs of running servers are damaged
 //	starts   agents and whole clusters start again beside instances that are dead, hung or drained
+//	health   a host loses its address, is behind a firewall, dies or is replaced, and only what works must be served
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
 //	damage   states are damaged beside whole logs, and logs beside whole states

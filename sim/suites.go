@@ -7,6 +7,7 @@ var suites []*suite
 func init() {
 	suites = []*suite{
 		clustersSuite,
+		healthSuite,
 		upgradeSuite,
 		fleetSuite,
 		upkeepSuite,

@@ -19,6 +19,7 @@ var turnOn = map[string]struct{ value, beside string }{
 	"fleet.size":   {"10000", "agents=10"},
 	"floods":       {`[{"writers":2}]`, `cpu.entry_ns="4ms" cpu.entry_kib_ns="1ms"`},
 	"foreign":      {"4", ""},
+	"health":       {`"all,start,own,runs,steady"`, "network.tcp=true"},
 	"tokens":       {"true", "acls=true"},
 }
 

@@ -95,7 +95,7 @@ type Stats struct {
 	// Coverage counts events by name: faults, transitions of roles and membership, fault points that fired, and kinds
 	// of lines that the nodes logged.
 	Coverage map[string]int
-	// Tried has a sentence for each outage from which a fleet has recovered.
+	// Tried has a sentence for each outage from which a fleet has recovered, and for each case of a node's health.
 	Tried []string
 	// Raft and Swim count what the judges of the two protocols have seen.
 	Raft, Swim spec.Tally

@@ -222,6 +222,9 @@ func (h *Host) endpoint(class transport.Class) transport.Addr {
 }
 
 func (n *network) datagram(l link, from, to *Host, e transport.Envelope) {
+	if from.site.sent != nil {
+		from.site.sent[to] = n.w.Now()
+	}
 	copies := n.Datagram(l, len(e.Payload))
 	if len(copies) == 0 {
 		n.w.tracer.drop(e.Payload, "the datagram is lost")
@@ -229,7 +232,7 @@ func (n *network) datagram(l link, from, to *Host, e transport.Envelope) {
 	}
 	for _, d := range copies {
 		n.w.After(d, "datagram", to.index, func() {
-			if n.IsCut(l) {
+			if n.IsCut(l) || !to.site.admitsDatagram(from, n.w.Now()) {
 				n.w.tracer.drop(e.Payload, "the link is cut")
 				n.w.stats.Dropped++
 				return

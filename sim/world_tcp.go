@@ -133,7 +133,8 @@ func (p *peer) handshake(deadline time.Duration, done func(*Host, transport.Even
 		l = link{From: p.from, To: to.index}
 	}
 	switch {
-	case to == nil || to.state == hostPaused || !n.Connected(l) || p.isStalled() || n.Loses(l) || n.Loses(l.Reverse()):
+	case to == nil || to.state == hostPaused || !n.Connected(l) || p.isStalled() || n.Loses(l) || n.Loses(l.Reverse()) ||
+		!to.site.admitsConnection(p.host, p.lane.class):
 		if left := deadline - n.w.Now(); left <= synTimeout {
 			p.later(left, func() { done(nil, transport.Unreachable) })
 		} else {
