@@ -69,7 +69,7 @@ home.datacenter = settings.datacenter ?? "dc1";
 const byId = id => /** @type {HTMLElement} */ (document.getElementById(id));
 
 let leave = new AbortController();
-/** @type {{place: string, secret: string, outage?: Outage}} */
+/** @type {{place: string, secret: string, page?: Page, outage?: Outage}} */
 let shown = { place: "", secret: "" }; // what the page reads, and how
 /** @type {Outage | undefined} */
 let outage; // so only old answers can be had, or none
@@ -87,6 +87,13 @@ const mostPast = 12;
 /** nameOf is the name of the page that an address means. @param {Route} route */
 const nameOf = route => (own(pages, route.page) ? route.page : "overview");
 
+/** placeOf is the same for two addresses if one view can show both. @param {Page} page @param {Route} route */
+const placeOf = (page, route) =>
+  JSON.stringify([
+    ...[route.dc, nameOf(route), route.name, route.query.has("edit") && addressOf(route)],
+    ...[page.reads?.(route), page.asks?.(route)],
+  ]);
+
 /** go shows the page that the address names. */
 async function go() {
   const route = current(),
@@ -95,10 +102,7 @@ async function go() {
   drawMenu();
   const page = await ((route.name && one) || all)();
   if (route.hash !== location.hash) return; // the user has gone on
-  const place = JSON.stringify([
-    ...[route.dc, name, route.name, route.query.has("edit") && addressOf(route)],
-    ...[page.reads?.(route), page.asks?.(route)],
-  ]);
+  const place = placeOf(page, route);
   document.title = page.title(route) + " – Concord";
   const same = place === shown.place && token() === shown.secret;
   if (outage?.dc !== route.dc) outage = undefined;
@@ -108,7 +112,7 @@ async function go() {
   // The menu already shows the next address, so the last page must take no more clicks.
   if (!same) for (const part of byId("main").children) part.toggleAttribute("inert", true);
   if (past.size > mostPast) past.delete([...past.keys()][0]);
-  shown = { place, secret: token(), outage };
+  shown = { place, secret: token(), page, outage };
   leave.abort();
   leave = new AbortController();
   arrived = same;
@@ -364,8 +368,9 @@ addEventListener("hashchange", () => {
   go();
 });
 addEventListener("concord-choice", () => {
-  view?.follow(current()); // at once, or a redraw would put the last search back
-  go(); // a choice may need other reads
+  const route = current();
+  if (shown.page && placeOf(shown.page, route) === shown.place) view?.follow(route);
+  else go(); // the choice needs other reads
 });
 addEventListener("concord-problem", e => {
   if (!view) return;

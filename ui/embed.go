@@ -2,10 +2,12 @@
 // There is no framework and no build, so people who only have Go can change it, and no packages need updates.
 //
 // A page names the reads that it shows, which one stream follows (/v1/stream), and a function that draws them. That
-// runs after each change and changes nothing itself. A redraw only touches elements that differ, so the focus and what
-// the user types stay. The state of a page is in the fragment of its address, because proxies change paths. Programs
-// choose many texts that a page shows, and the page has the tokens of operators. So texts become text nodes, never
-// HTML.
+// runs after each change and changes nothing itself. A redraw only touches elements that differ, so the focus and the
+// selection stay. The state of a page is in the fragment of its address, because proxies change paths. Programs choose
+// many texts that a page shows, and the page has the tokens of operators. So texts become text nodes, never HTML.
+//
+// A form is drawn from the draft of its address (drafts.js, form.js), and saved from that draft. Every kind of record
+// (kinds.js) is saved and deleted by one path (save.js), which refuses to replace what the user has not seen.
 package ui
 
 import (

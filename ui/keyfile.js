@@ -28,6 +28,7 @@ const most = 64; // operations of a transaction
  */
 export async function importFolder(file, route) {
   const { name: folder, dc } = route,
+    where = { hash: location.hash, dc },
     content = parse(await file.text());
   if (!Array.isArray(content) || !content.every(e => typeof e?.key === "string" && typeof e.value === "string"))
     throw new Error("This file has no keys. It must be one that was exported here or by kv export.");
@@ -40,7 +41,7 @@ export async function importFolder(file, route) {
   const there = new Map(stored.map(e => [e.Key, e])),
     replaced = all.filter(e => there.has(e.Key)).length;
   const says = `This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`;
-  if (!(await confirm("Import these keys?", [says], "Import", route))) return;
+  if (!(await confirm("Import these keys?", [says], "Import", where))) return;
   const write = async part => {
     const cas = e => ({ ...e, Verb: "cas", Index: there.get(e.Key)?.ModifyIndex ?? 0 }),
       done = part.length > 1 ? transact(part.map(cas), dc) : key.write(part[0], there.get(part[0].Key), dc);

@@ -29,8 +29,6 @@ async function primaryOf(dc) {
 /** ownerOf is the datacenter that has the original of a record. @param {Kind} kind @param {string} dc */
 async function ownerOf(kind, record, dc) {
   if (!kind.shared(record) || (dc === home.datacenter && home.datacenters.join() === dc)) return dc;
-  // The entry of a rate limit must stay writable under that limit. Its check-and-set fails with a replica's index.
-  if (record.Kind === "rate-limit" && dc === home.datacenter) return primaryOf(dc).catch(() => dc);
   const owner = await primaryOf(dc);
   if (kind.viaAgent && dc !== home.datacenter && owner !== (await primaryOf(home.datacenter)))
     throw new Error(`${dc} has another primary datacenter than this agent. Open the UI of an agent in ${dc}.`);
