@@ -53,7 +53,7 @@ func checkFlags(given map[string]bool, pattern string, short bool) error {
 	pattern, _, _ = strings.Cut(selected(given, pattern), "/")
 	runs := func(test string) bool {
 		matches, _ := regexp.MatchString(pattern, test)
-		return matches && !(short && test == "TestGolden")
+		return matches && !(short && slices.Contains(flagReaders["update"], test))
 	}
 	for name, tests := range flagReaders {
 		if given[name] && !slices.ContainsFunc(tests, runs) {
