@@ -69,7 +69,7 @@ func TestNoClientBringsAnInstanceAtALostAddressBack(t *testing.T) {
 		"all checks are replaced": func(l *State, now time.Duration) error {
 			return l.AddServiceReplacingChecks(now, ServiceDefinition{Name: "web"})
 		},
-		"another letter case": func(l *State, now time.Duration) error { return l.AddService(now, ServiceDefinition{Name: "WEB"}) },
+		"another letter case":  func(l *State, now time.Duration) error { return l.AddService(now, ServiceDefinition{Name: "WEB"}) },
 		"the check is removed": func(l *State, now time.Duration) error { return l.RemoveCheck(now, id) },
 		"the check is replaced": func(l *State, now time.Duration) error {
 			return l.AddCheck(now, CheckDefinition{ID: id, Name: "n", TTL: time.Hour, Status: catalog.HealthPassing})
