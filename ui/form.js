@@ -18,11 +18,12 @@ import { subjectDiff } from "./values.js";
  * - `now` is the stored record, and `blank` a new one. With neither, the page shows `missing`.
  * - `fields` draws those in `known`. Without it, the record is edited as JSON, which is checked as `language`.
  * - `beside` says what the record means. `loses` says what its deletion means; without it, there is no such button.
+ * - `warning` says what a save changes that the record does not show.
  * - `list` is where the user has come from, and `next` the page after a save, if that is another one.
  * @typedef {{kind: import("./save.js").Kind, now: any, blank: any, missing: any, write: boolean, list: string,
  *   next?: (result: any, record: any) => string | false, fields?: (f: Fields) => any, known?: string[],
  *   language?: string, beside?: (record: any) => any, loses?: false | (() => any[] | Promise<any[]>),
- *   actions?: (seen: any) => any}} What
+ *   actions?: (seen: any) => any, warning?: string | false}} What
  */
 
 const copy = record => parse(stringify(record));
@@ -78,6 +79,7 @@ export function form(view, what) {
       { class: "record", onsubmit: submit },
       draft.base && !same(now, draft.base) && conflict(view, kind, now),
       h("div", {}, asJSON ? json(f, what, draft) : [fields?.(f), others(f, what)]),
+      write && what.warning && h("p", { class: "soft" }, what.warning),
       buttons,
       write && scope(route.dc, kind.shared(record ?? draft.value), "Saving"),
     ),
@@ -150,7 +152,7 @@ function conflict(view, kind, now) {
   };
   const keep = () => {
     const mine = draft.text === undefined ? draft.value : readable(draft.text);
-    if (mine) draft.value = merged(draft.base, mine, now);
+    if (mine) draft.value = merged(kind, draft.base, mine, now);
     if (mine && draft.text !== undefined) draft.text = stringify(draft.value, 2);
     draft.base = now;
   };
@@ -170,7 +172,8 @@ function conflict(view, kind, now) {
 }
 
 /** merged has the user's fields where the user has changed them, and else the other client's. */
-function merged(base, mine, theirs) {
-  const fields = Object.keys({ ...mine, ...theirs }).map(k => [k, same(mine[k], base[k]) ? theirs[k] : mine[k]]);
+function merged({ exclusive = /** @type {string[]} */ ([]) }, base, mine, theirs) {
+  const untouched = name => (exclusive.includes(name) ? exclusive : [name]).every(k => same(mine[k], base[k])),
+    fields = Object.keys({ ...mine, ...theirs }).map(k => [k, untouched(k) ? theirs[k] : mine[k]]);
   return copy(Object.fromEntries(fields));
 }

@@ -40,8 +40,11 @@ export async function importFolder(file, route) {
   );
   const there = new Map(stored.map(e => [e.Key, e])),
     replaced = all.filter(e => there.has(e.Key)).length;
-  const says = `This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`;
-  if (!(await confirm("Import these keys?", [says], "Import", where))) return;
+  const says = [
+    `This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`,
+    replaced > 0 && "A key that is overwritten loses its TTL, if it has one.",
+  ];
+  if (!(await confirm("Import these keys?", says, "Import", where))) return;
   const write = async part => {
     const cas = e => ({ ...e, Verb: "cas", Index: there.get(e.Key)?.ModifyIndex ?? 0 }),
       done = part.length > 1 ? transact(part.map(cas), dc) : key.write(part[0], there.get(part[0].Key), dc);

@@ -1,5 +1,6 @@
 // How the API reads, writes and deletes each kind of record.
 import { ask, keyPath, within } from "./api.js";
+import { same } from "./json.js";
 import { bytesOf } from "./values.js";
 
 /** @typedef {import("./save.js").Kind} Kind */
@@ -92,6 +93,7 @@ export const intention = {
   viaAgent: true,
   id: i => (i.SourceName && i.DestinationName ? i.SourceName + " → " + i.DestinationName : ""),
   shared: () => true,
+  exclusive: ["Action", "Permissions"],
   content(stored, i) {
     const source = sourceOf(stored, i);
     return source && intentionOf(source.Name, stored.Name, source);
@@ -133,8 +135,11 @@ export const key = {
   shared: () => false,
   content: without(),
   read: async (k, dc) => (await ask("GET", within("/v1/kv/" + keyPath(k.Key), dc)))[0],
-  write({ Key, Value = "", Flags = 0 }, stored, dc) {
-    const Index = stored?.ModifyIndex ?? 0;
+  async write({ Key, Value = "", Flags = 0, ...others }, stored, dc) {
+    const Index = stored?.ModifyIndex ?? 0,
+      ignored = Object.keys(others).find(name => !same(others[name], stored?.[name]));
+    if (ignored) throw new Error(`A save cannot write ${ignored}. It writes only Key, Value and Flags.`);
+    if (stored && Value === (stored.Value ?? "") && same(Flags, stored.Flags)) return true; // a write would end its TTL
     // A transaction takes keys that no URL can have, but its base64 makes a large value too large.
     if (Value.length <= mostInTransaction) return transact([{ Verb: "cas", Key, Value, Flags, Index }], dc);
     return ask("PUT", within(`/v1/kv/${keyPath(Key)}?cas=${Index}&flags=${encode(Flags)}`, dc), bytesOf(Value));

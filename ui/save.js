@@ -15,7 +15,8 @@ import { pause } from "./stream.js";
  * @typedef {{noun: string, shared: (record: any) => boolean, id: (record: any) => string,
  *   read: (record: any, dc: string) => Promise<any>, content: (stored: any, record?: any) => any,
  *   write: (record: any, stored: any, dc: string) => Promise<any>,
- *   erase: (record: any, stored: any, dc: string) => Promise<any>, viaAgent?: boolean}} Kind
+ *   erase: (record: any, stored: any, dc: string) => Promise<any>, viaAgent?: boolean, exclusive?: string[]}} Kind
+ * `exclusive` are fields of which a record has only one.
  * `viaAgent`: an agent sends shared records to its own primary datacenter, whichever the request names.
  * @typedef {import("./app.js").View} View
  */

@@ -76,6 +76,13 @@ export function reads(r) {
   };
 }
 
+/** loses says what the deletion of an entry means. */
+const loses = (kind, name) =>
+  kind === "history"
+    ? "The history returns to its defaults, without excluded prefixes. If it is off by default, as in a migrated or " +
+      "older cluster, this turns it off and deletes all its records."
+    : `${kind.endsWith("-limit") ? "The servers" : "Proxies"} stop using ${name} immediately.`;
+
 export function draw(view) {
   const { data, route, may } = view,
     { name, query } = route,
@@ -95,7 +102,7 @@ export function draw(view) {
         write: writable(may, kind, name.slice(kind.length + 1)),
         list: to("config"),
         next: (_, saved) => isNew(route) && to("config", entry.id(saved)),
-        loses: () => [`Proxies stop using ${name} immediately.`],
+        loses: () => [loses(kind, name)],
       }),
       data.now?.Status && [
         h("h2", {}, "Status"),

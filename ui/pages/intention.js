@@ -32,8 +32,12 @@ export function edit(view, source, destination) {
     isNew = route.query.get("edit") === "new",
     now = isNew ? undefined : find(data.all, source, destination),
     past = to("history", "", { kind: "entry", name: "service-intentions/" + destination });
+  const isLast = () => !data.all.some(i => i !== now && sameName(i.DestinationName, destination));
   const loses = () => [
     `The remaining intentions, or else the default policy, then apply to ${named(source)} → ${named(destination)}.`,
+    now?.JWT?.Providers?.length > 0 &&
+      isLast() &&
+      `It is the last intention to ${named(destination)}, so its callers no longer need a JWT.`,
     managed(now?.Meta, "intention"),
   ];
   return [

@@ -175,6 +175,7 @@ function edit(view) {
     isNew = route.query.get("edit") === "new";
   return form(view, {
     kind: kinds.key,
+    warning: !isNew && "If this key has a TTL, saving a change removes it, and the key no longer expires.",
     now: kinds.key.content(data.entry?.[0]),
     blank: isNew && { Key: route.name, Flags: 0, Value: "" },
     missing: empty("There is no such key."),

@@ -12,7 +12,7 @@ import { count, plain } from "../words.js";
 export function writable(may, kind, name) {
   if (kind === "service-intentions") return may("intention", "write", name || null);
   if (/^service-/.test(kind)) return may("service", "write", name || null);
-  return may(kind.endsWith("-limit") ? "operator" : "mesh", "write");
+  return may(kind.endsWith("-limit") || kind === "history" ? "operator" : "mesh", "write");
 }
 
 /** undoable tells whether to offer an undo. Only the dry run knows whether the subject has changed since. */

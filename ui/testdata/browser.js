@@ -301,6 +301,7 @@ const steps = {
       0,
     );
     await open("kv/shop/config?edit=yes", "No errors found.");
+    await page.getByLabel("Value", { exact: true }).fill("{}");
     await click("button", "Save");
     await sees("lacks permission 'key:write'");
     await loginAs(token);

@@ -297,6 +297,67 @@ const steps = {
     assert.deepEqual(await stored(), before);
   },
 
+  async "a key loses its TTL only by a change, and after a warning"() {
+    await api("PUT", "/v1/kv/lease/a?ttl=1h", "1");
+    await open("dc1/kv/lease/a?edit=yes", "If this key has a TTL, saving a change removes it");
+    const writes = [], // no read shows a TTL, and each write ends it
+      note = r => r.method() === "PUT" && writes.push(r.url());
+    page.on("request", note);
+    await save();
+    page.off("request", note);
+    assert.deepEqual(writes, []);
+    await open("dc1/kv/lease/");
+    const buffer = Buffer.from('[{"key": "lease/a", "value": ""}]');
+    await label("Import keys from a file").setInputFiles({ name: "a.json", mimeType: "application/json", buffer });
+    await agree(/loses its TTL/, "Cancel");
+  },
+
+  async "a key as JSON is refused if a save would ignore a part of it"() {
+    await api("PUT", "/v1/kv/typed", "kept");
+    await open("dc1/kv/typed?edit=yes");
+    await click("Edit as JSON");
+    for (const [name, v] of Object.entries({ value: "bmV3", TTL: "5s", Session: "mine", LockIndex: 7 })) {
+      await label("Record, as JSON").fill(JSON.stringify({ Key: "typed", [name]: v }));
+      assert.match(await trySave(), new RegExp("cannot write " + name));
+    }
+    await click("Cancel", "link");
+    assert.equal(await value("typed"), "kept");
+  },
+
+  async "an accepted conflict keeps the user's decision on an intention"() {
+    await api("PUT", "/v1/config", { Kind: "service-defaults", Name: "bank", Protocol: "http" });
+    await api("PUT", pair("web", "bank"), { Action: "allow" });
+    await open("dc1/intentions?edit=yes&source=web&destination=bank");
+    await label("are denied").check();
+    const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/" } }];
+    await api("PUT", pair("web", "bank"), { Permissions, Description: "theirs" });
+    await click("Allow overwriting it");
+    await save();
+    const stored = await api("GET", pair("web", "bank"));
+    assert.deepEqual([stored.Action, stored.Permissions, stored.Description], ["deny", undefined, "theirs"]);
+  },
+
+  async "a dialog says what else a deletion removes"() {
+    const JWT = { Providers: [{ Name: "gate" }] },
+      Sources = ["a", "b"].map(Name => ({ Name, Action: "allow" }));
+    await api("PUT", "/v1/config", { Kind: "jwt-provider", Name: "gate", JSONWebKeySet: { Local: { Filename: "k" } } });
+    await api("PUT", "/v1/config", { Kind: "service-defaults", Name: "safe", Protocol: "http" });
+    await api("PUT", "/v1/config", { Kind: "service-intentions", Name: "safe", JWT, Sources });
+    await open("dc1/intentions?edit=yes&source=a&destination=safe");
+    await remove(/^(?!.*JWT)/);
+    await open("dc1/intentions?edit=yes&source=b&destination=safe");
+    await remove(/no longer need a JWT/);
+
+    await api("PUT", "/v1/config", { Kind: "rate-limit", Name: "global", Config: { WriteRate: 100000 } });
+    await open("dc1/config/rate-limit/global");
+    await remove(/The servers stop/);
+    await loginAs(await secretWith("historian", 'operator = "write" mesh = "read"'));
+    await open("dc1/config/history/global");
+    await click("Delete…");
+    await agree(/deletes all its records/, "Cancel");
+    await loginAs(token);
+  },
+
   async "a folder shows its own value, and is deleted as it was listed"() {
     await api("PUT", "/v1/kv/hollow/", "inside");
     await open("dc1/kv/hollow/", "inside");
