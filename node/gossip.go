@@ -42,7 +42,8 @@ const (
 	tagLost       = "lost" // the cluster whose data a client agent misses
 	tagRanges     = "vip"
 	tagTokens     = "tokens" // set if a server of a secondary datacenter is configured to replicate tokens
-	tagMemory     = "memory" // set if a server has no data directory
+	tagMemory     = "memory" // set if a server has no data directory: "1", or memoryFounder
+	memoryFounder = "founder"
 	roleServer    = "consul"
 	roleClient    = "node"
 )
@@ -107,6 +108,7 @@ type serverInfo struct {
 	level         uint8  // see TagLevel
 	alone         bool   // it was told to form a cluster alone
 	inMemory      bool   // see tagMemory
+	founder       bool   // it is in memory, and has formed its cluster
 }
 
 // serverOf reads a member's tags, if it is a server of this datacenter.
@@ -135,6 +137,7 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 			Restored: m.Tags[TagRestored], Early: told < catalog.SinceWriteIDs},
 		Build: Release(m.Tags[tagBuild]), Expect: expect, level: told, alone: m.Tags[tagBootstrap] != "",
 		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS], inMemory: m.Tags[tagMemory] != "",
+		founder: m.Tags[tagMemory] == memoryFounder,
 	}, true
 }
 

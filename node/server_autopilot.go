@@ -65,6 +65,7 @@ func (p *pilot) Follow() { *p = pilot{timer: timer{never}, s: p.s, surplus: p.su
 
 // onConfiguration lets the removal of a replaced voter follow as soon as the promotion is committed.
 func (p *pilot) onConfiguration(st *raft.Status) {
+	p.s.advertiseFounder(st.Config)
 	p.s.reportMisplaced(st.Config)
 	if p.surplus.update(p.s, st.Config); p.auto != nil && p.surplus.count > 0 && st.ConfigCommitted {
 		p.by(p.s.n.now)
@@ -112,7 +113,7 @@ func (p *pilot) promoteSuccessor() bool {
 	successors := false
 	for _, f := range p.facts(st).Facts {
 		m, ok := st.Config.Server(raft.ID(f.ID))
-		if !ok || m.Suffrage != raft.Nonvoter || f.Liveness != autopilot.Alive || f.StaysNonvoter {
+		if !ok || m.Suffrage != raft.Nonvoter || f.Liveness != autopilot.Alive || !s.maySucceed(st.Config, m.ID) {
 			continue
 		}
 		successors = true

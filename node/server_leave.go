@@ -98,7 +98,7 @@ func (s *server) isNeeded() bool {
 	fit, unfit := s.stayingVoters(config)
 	if fit+len(unfit) == 0 { // a nonvoter needs a leader to get its vote
 		return slices.ContainsFunc(config.Servers, func(v raft.Server) bool {
-			return s.remains(v.ID) && !s.gossipMisses(v.ID) && !s.checkups.of(v.ID).missed && !s.isMisplaced(config, v.ID)
+			return s.remains(v.ID) && !s.gossipMisses(v.ID) && !s.checkups.of(v.ID).missed && s.maySucceed(config, v.ID)
 		})
 	}
 	size := raftquorum.Size(config.Voters())

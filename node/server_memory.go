@@ -1,11 +1,14 @@
 package node
 
 import (
+	"errors"
+	"maps"
 	"slices"
 
 	"concord/catalog/level"
 	"concord/raft"
 	"concord/raft/autopilot"
+	"concord/swim"
 )
 
 // A server in memory loses its log and its ID when it exits, so a quorum that needs its vote never returns. It gets no
@@ -28,6 +31,25 @@ func (s *server) stores(id raft.ID) bool {
 // isMisplaced tells whether a server is in memory, although a voter stores the cluster's data.
 func (s *server) isMisplaced(config raft.Configuration, id raft.ID) bool {
 	return s.n.roster.server(string(id)).inMemory && slices.ContainsFunc(config.VoterIDs(), s.stores)
+}
+
+// maySucceed tells whether the last voter may leave its vote to a server. A cluster that began in memory may return to that.
+func (s *server) maySucceed(config raft.Configuration, id raft.ID) bool {
+	return !s.isMisplaced(config, id) || s.n.roster.server(string(id)).founder
+}
+
+// advertiseFounder tells the servers that join later that this server in memory has formed the cluster.
+func (s *server) advertiseFounder(config raft.Configuration) {
+	n := s.n
+	if !n.cfg.InMemory || len(config.Servers) != 1 || !config.HasVoter(n.cfg.Raft.ID) {
+		return
+	}
+	if tags := maps.Clone(n.lan.Local().Tags); tags[tagMemory] != memoryFounder {
+		tags[tagMemory] = memoryFounder
+		if err := n.lan.SetTags(n.now, tags); err != nil && !errors.Is(err, swim.ErrLeft) {
+			n.log(Warn, "server", "failed to advertise that this server has formed the cluster", "error", err)
+		}
+	}
 }
 
 // ServersInMemory names the servers without a data directory, if another server has one.

@@ -74,3 +74,16 @@ func TestVoterInMemoryStaysWhileAnotherIsDown(t *testing.T) {
 	c.until("the demotion", func() bool { return c.boss() != nil && !c.votes(inMemory) })
 	require.Equal(t, 3, c.boss().server.config.Voters())
 }
+
+func TestClusterInMemoryOutlastsAStoredServerThatLeaves(t *testing.T) {
+	t.Parallel()
+	c := newClusterOf(t, 1, 0, func(cfg *Config) {
+		dev(level.Newest)(cfg)
+		cfg.AskFirst = false
+	})
+	founder := c.hosts[0]
+	stored := c.start(true, func(cfg *Config) { cfg.InMemory, cfg.Bootstrap, cfg.Expect = false, false, 0 })
+	c.until("the demotion", func() bool { return c.votes(stored) && !c.votes(founder) })
+	stored.leaves()
+	c.until("the founder leads", func() bool { return c.boss() == founder && len(founder.server.config.Servers) == 1 })
+}
