@@ -19,17 +19,17 @@ type addressWatch struct {
 	warned  bool // that the interfaces cannot be read
 }
 
-// newAddressWatch also tells the local agent's configuration whether the host had the address before this start.
+// newAddressWatch also tells the local agent's configuration what was saved of the address before this start.
 func (a *Agent) newAddressWatch(cfg *local.Config) (*addressWatch, error) {
 	if a.files != nil {
 		had, err := a.remembered(node.SavedAddress)
 		if err != nil {
 			return nil, err
 		}
-		cfg.HadAddress = had == a.cfg.Advertise.String()
+		cfg.SavedAddress = local.ParseSavedAddress([]byte(had))
 	}
 	// If the interfaces cannot be read, nothing has changed as far as the agent knows.
-	return &addressWatch{agent: a, present: cfg.HadAddress}, nil
+	return &addressWatch{agent: a, present: cfg.SavedAddress.Own == a.cfg.Advertise.String()}, nil
 }
 
 // before puts the first look in front of restore, so that no instance at a lost address is ever synced as healthy.

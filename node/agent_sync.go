@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -15,12 +16,9 @@ func (n *Node) drainAgent() bool {
 	if len(out.Persist)+len(out.Start)+len(out.Stop) > 0 || out.ServicesChanged {
 		n.env.Agent(AgentTask{Persist: out.Persist, Start: out.Start, Stop: out.Stop, ServicesChanged: out.ServicesChanged})
 	}
-	if out.OwnsAddress != nil {
-		var own []byte
-		if *out.OwnsAddress {
-			own = []byte(n.cfg.Address)
-		}
-		n.env.Save(SavedAddress, own)
+	if out.Address != nil {
+		text, _ := json.Marshal(out.Address) // never fails
+		n.env.Save(SavedAddress, text)
 	}
 	for _, l := range out.Logs {
 		n.log(agentLevels[l.Level], "agent", l.Message, l.Args...)

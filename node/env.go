@@ -95,7 +95,7 @@ const (
 	// SavedMember is the node's name and address in the LAN pool (swim.Former). It shows whether this data directory is
 	// a copy.
 	SavedMember = "member"
-	// SavedAddress is the advertised address if that has been on an interface of the host, and otherwise empty.
+	// SavedAddress is the JSON of a local.SavedAddress.
 	SavedAddress = "address"
 	// SavedCluster is the agent's identity.Affiliation.
 	SavedCluster = "cluster"

@@ -29,33 +29,15 @@ func Addrs() (active, rest []net.Addr, err error) {
 	return active, rest, nil
 }
 
-// Has tells whether an interface that is up has an address. It is cheaper than Addrs on a host with many containers, because
-// each read of one interface's addresses costs as much as a read of all addresses.
+// Has tells whether an interface has an address. An interface that is down counts too, because Linux still accepts packets for
+// its address on the other interfaces.
 func Has(addr netip.Addr) (bool, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return false, fmt.Errorf("the host's addresses cannot be read: %w", err)
 	}
-	found := count(all, addr)
-	if found == 0 {
-		return false, nil
-	}
-	list, err := net.Interfaces()
-	if err != nil {
-		return false, fmt.Errorf("the host's interfaces cannot be read: %w", err)
-	}
-	for _, i := range slices.DeleteFunc(list, func(i net.Interface) bool { return i.Flags&net.FlagUp != 0 }) {
-		addrs, _ := i.Addrs() // an interface that has just been removed has none
-		found -= count(addrs, addr)
-	}
-	return found > 0, nil
-}
-
-func count(all []net.Addr, addr netip.Addr) (n int) {
-	for _, a := range all {
-		if network, ok := a.(*net.IPNet); ok && network.IP.Equal(addr.AsSlice()) {
-			n++
-		}
-	}
-	return n
+	return slices.ContainsFunc(all, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(addr.AsSlice())
+	}), nil
 }

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"encoding/json"
 	"net/netip"
 	"time"
 
@@ -24,13 +25,34 @@ const (
 // LostAddressRemedy is what to do about a lost address.
 const LostAddressRemedy = "give the host that address again, or restart the agent with the host's present address"
 
+// SavedAddress is what the agent remembers of its address across restarts.
+type SavedAddress struct {
+	// Own is the advertised address if that has been on an interface. An address that never was may belong to a NAT, so its
+	// absence means nothing.
+	Own string `json:",omitempty"`
+	// Checks tells that the catalog may have checks of a lost address. The agent's token need not be able to read them.
+	Checks bool `json:",omitempty"`
+}
+
+// ParseSavedAddress reads the JSON of a SavedAddress. Any other text counts as none, which fails no instance.
+func ParseSavedAddress(text []byte) (saved SavedAddress) {
+	if json.Unmarshal(text, &saved) != nil {
+		return SavedAddress{}
+	}
+	return saved
+}
+
 // address is what the agent knows of the advertised address.
 type address struct {
-	// own tells that it was on an interface. An address that never was may belong to a NAT, so its absence means nothing.
-	own     bool
+	saved   SavedAddress
 	missing time.Duration // since when an own address is on no interface, or tick.Never
 	lost    bool
 	seen    bool // the driver has looked since the start
+	stale   bool // the catalog may have checks from before the start, which the agent has yet to remove
+}
+
+func newAddress(saved SavedAddress) address {
+	return address{saved: saved, missing: tick.Never, stale: saved.Checks}
 }
 
 // SeeAddress tells whether the advertised address is on an interface of the host. The driver calls it at the start, and
@@ -39,8 +61,8 @@ func (l *State) SeeAddress(now time.Duration, present bool) {
 	l.now = now
 	switch a := &l.address; {
 	case present:
-		l.findAddress(true, "The host has the advertised address again")
-	case a.own && a.missing == tick.Never:
+		l.findAddress(l.cfg.Address, "The host has the advertised address again")
+	case a.saved.Own == l.cfg.Address && a.missing == tick.Never:
 		if a.missing = now; a.seen {
 			l.timers.set(timerKey{kind: timerAddress}, now+addressGrace)
 		} else { // a restart must not bring the instances back
@@ -56,7 +78,7 @@ func (l *State) SeeAddress(now time.Duration, present bool) {
 func (l *State) Probed(now time.Duration) {
 	if a := &l.address; a.missing != tick.Never && now >= a.missing+probeLag {
 		l.now = now
-		l.findAddress(false, "Probes reach the advertised address, although the host does not have it")
+		l.findAddress("", "Probes reach the advertised address, although the host does not have it")
 		l.settle()
 	}
 }
@@ -66,16 +88,20 @@ func (l *State) LostAddress() (lost, fails bool) {
 	return l.address.lost, l.address.lost && l.cfg.FailOnLostAddress
 }
 
-func (l *State) findAddress(own bool, message string) {
-	was := l.address
-	l.address = address{own: own, missing: tick.Never, seen: true}
+func (l *State) findAddress(own, message string) {
+	a := &l.address
 	l.timers.clear(timerKey{kind: timerAddress})
-	if own != was.own {
-		l.out.OwnsAddress = &own
-	}
-	if was.lost {
+	l.saveAddress(SavedAddress{Own: own, Checks: a.saved.Checks})
+	if a.missing = tick.Never; a.lost {
+		a.lost = false
 		l.log(LevelInfo, message, "address", l.cfg.Address)
 		l.reviewAddressChecks()
+	}
+}
+
+func (l *State) saveAddress(saved SavedAddress) {
+	if saved != l.address.saved {
+		l.address.saved, l.out.Address = saved, &saved
 	}
 }
 
@@ -89,13 +115,28 @@ func (l *State) loseAddress() {
 	l.reviewAddressChecks()
 }
 
+// settleAddress is a part of settle.
+func (l *State) settleAddress() {
+	a := &l.address
+	if a.stale && !l.sync.starting() { // all services have been restored by now
+		a.stale = false
+		l.removeStaleAddressChecks()
+	}
+	if a.lost && l.aliasesStale { // a service or a check has changed
+		l.reviewAddressChecks()
+	}
+	if _, fails := l.LostAddress(); fails || a.saved.Checks && !a.stale {
+		l.saveAddress(SavedAddress{Own: a.saved.Own, Checks: fails || l.hasAddressChecks()})
+	}
+}
+
 // reviewAddressChecks gives the check to exactly the instances that are at a lost address.
 func (l *State) reviewAddressChecks() {
 	_, fails := l.LostAddress()
 	for _, id := range sortedKeys(l.services) {
 		s, c := l.service(id), l.check(AddressCheckPrefix+id)
 		has := c != nil && c.def.ofAgent
-		switch needs := fails && s != nil && l.isAdvertised(s.record.Address); {
+		switch needs := fails && s != nil && l.hasNoOtherAddress(&s.record); {
 		case needs && !has:
 			l.putCheck(l.addressCheck(s), false, false)
 			l.setStatus(l.checks[AddressCheckPrefix+id], catalog.HealthCritical,
@@ -106,10 +147,34 @@ func (l *State) reviewAddressChecks() {
 	}
 }
 
-// isAdvertised tells whether an instance with this address is at the advertised address.
-func (l *State) isAdvertised(ofService string) bool {
-	ip, err := netip.ParseAddr(ofService)
-	return ofService == "" || err == nil && ip.Unmap().String() == l.cfg.Address
+// removeStaleAddressChecks deregisters each service's check without having seen it in the catalog.
+func (l *State) removeStaleAddressChecks() {
+	for _, id := range sortedKeys(l.services) {
+		if s := l.service(id); s != nil && l.check(AddressCheckPrefix+id) == nil {
+			l.putCheck(l.addressCheck(s), false, false)
+			l.dropCheck(AddressCheckPrefix + id)
+		}
+	}
+}
+
+// hasAddressChecks also counts a removed check that the catalog may still have.
+func (l *State) hasAddressChecks() bool {
+	for _, c := range l.checks { // in whatever order
+		if c.def.ofAgent {
+			return true
+		}
+	}
+	return false
+}
+
+// hasNoOtherAddress tells whether all clients in this datacenter get the advertised address for an instance.
+func (l *State) hasNoOtherAddress(s *catalog.NodeService) bool {
+	for _, address := range []string{s.Address, s.TaggedAddresses["lan_ipv4"].Address, s.TaggedAddresses["lan_ipv6"].Address} {
+		if ip, err := netip.ParseAddr(address); address != "" && (err != nil || ip.Unmap().String() != l.cfg.Address) {
+			return false
+		}
+	}
+	return true
 }
 
 func (l *State) addressCheck(s *service) CheckDefinition {

@@ -17,7 +17,7 @@ func watchingAddress(t *testing.T, fails bool) *world {
 	cfg.FailOnLostAddress = fails
 	w := start(t, cfg)
 	w.local.SeeAddress(0, true)
-	require.True(t, *w.local.Output().OwnsAddress)
+	require.Equal(t, &SavedAddress{Own: cfg.Address}, w.local.Output().Address)
 	for name, address := range map[string]string{"web": "", "Db": "10.0.0.1", "mapped": "::ffff:10.0.0.1", "far": "10.0.0.2"} {
 		w.do(w.local.AddService(0, ServiceDefinition{Name: name, Address: address}))
 	}
@@ -99,7 +99,9 @@ func TestInstanceThatMovesAwayFromALostAddressIsServed(t *testing.T) {
 	w := watchingAddress(t, true)
 	w.loseAddress()
 	w.do(w.local.AddService(w.now, ServiceDefinition{Name: "web", Address: "10.0.0.3"}))
-	require.Equal(t, []string{"far", "web"}, w.servedInCatalog())
+	w.do(w.local.AddService(w.now, ServiceDefinition{Name: "Db",
+		TaggedAddresses: map[string]catalog.ServiceAddress{"lan_ipv4": {Address: "10.0.0.4"}}}))
+	require.Equal(t, []string{"db", "far", "web"}, w.servedInCatalog())
 }
 
 func TestProbeShowsThatAMissingAddressWorks(t *testing.T) {
@@ -111,16 +113,16 @@ func TestProbeShowsThatAMissingAddressWorks(t *testing.T) {
 	require.Equal(t, farInstance, w.servedInCatalog(), "that probe may have arrived before the loss")
 
 	w.local.Probed(w.now)
-	require.False(t, *w.local.out.OwnsAddress)
+	require.Empty(t, w.local.out.Address.Own)
 	w.advance(time.Minute)
 	require.Equal(t, allInstances, w.servedInCatalog())
 }
 
 func TestStartFailsInstancesOnlyAtAnAddressThatTheHostHad(t *testing.T) {
 	t.Parallel()
-	for had, want := range map[bool][]string{true: farInstance, false: allInstances} {
+	for had, want := range map[string][]string{"10.0.0.1": farInstance, "10.0.0.9": allInstances, "": allInstances} {
 		cfg := testConfig()
-		cfg.HadAddress, cfg.FailOnLostAddress = had, true
+		cfg.SavedAddress.Own, cfg.FailOnLostAddress = had, true
 		w := newWorld(t, cfg, 1)
 		w.local.SeeAddress(0, false)
 		w.local.Restore(0, watchingAddress(t, true).persisted())
@@ -149,4 +151,22 @@ func TestAddressCheckHasTheTokenOfItsService(t *testing.T) {
 		require.Equal(t, want, tokens[0])
 		require.Contains(t, tokens, "agent", "a revoked token must not keep the instance in DNS")
 	}
+}
+
+func TestLocalAliasIgnoresALostAddress(t *testing.T) {
+	t.Parallel()
+	w := watchingAddress(t, true)
+	w.do(w.local.AddCheck(w.now, CheckDefinition{Name: "alias", ServiceID: "far", AliasService: "web"}))
+	w.loseAddress()
+	require.Equal(t, farInstance, w.servedInCatalog())
+}
+
+func TestAgentRemembersItsAddressChecksUntilTheyAreRemoved(t *testing.T) {
+	t.Parallel()
+	w := watchingAddress(t, true)
+	w.loseAddress()
+	w.local.SeeAddress(w.now, true)
+	require.True(t, w.local.address.saved.Checks)
+	w.serve()
+	require.False(t, w.local.address.saved.Checks)
 }

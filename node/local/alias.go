@@ -73,7 +73,8 @@ func (l *State) recovers(c *check, depth int) bool {
 func (l *State) followedBy(c *check) (followed []*check) {
 	for _, id := range l.members[keyOf(c.def.AliasService)] {
 		// Two aliases of one service that are both checks of it would hold each other critical.
-		if other := l.check(id); other != nil && !c.sameAlias(other) {
+		// A lost address is no failure of the service, which a sidecar reaches on its own host.
+		if other := l.check(id); other != nil && !c.sameAlias(other) && !other.def.ofAgent {
 			followed = append(followed, other)
 		}
 	}

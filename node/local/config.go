@@ -16,9 +16,10 @@ type Config struct {
 	Datacenter      string
 	TaggedAddresses map[string]string
 	Meta            map[string]string
-	// HadAddress tells that Address was on an interface of the host before this start (Output.OwnsAddress).
+	// SavedAddress is the last Output.Address from before this start.
+	SavedAddress SavedAddress
 	// FailOnLostAddress makes the instances at Address critical while the host has lost it. Otherwise only the log says so.
-	HadAddress, FailOnLostAddress bool
+	FailOnLostAddress bool
 	// Server is true on servers: the leader then owns this node's "consul" service.
 	Server bool
 	// Tokens are the agent's ACL tokens at first.

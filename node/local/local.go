@@ -12,7 +12,6 @@ import (
 	"concord/catalog"
 	"concord/internal/invariant"
 	"concord/internal/prng"
-	"concord/internal/tick"
 )
 
 // State has the true state of a node's own services and checks, and keeps the catalog in step with it
@@ -152,7 +151,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) *State {
 		nodeChecks: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
 		exposing: map[key]exposing{}, running: map[key]CheckDefinition{}, runnersDirty: map[key]struct{}{},
 		persistSet: map[persistKey]uint64{}, unrestored: map[key]bool{}, claims: claims{},
-		address: address{own: cfg.HadAddress, missing: tick.Never},
+		address: newAddress(cfg.SavedAddress),
 	}
 }
 
@@ -197,9 +196,7 @@ func (l *State) NextDeadline() time.Duration { return l.timers.next() }
 // settle ends every input: it brings aliases up to date, and sends requests that may leave now.
 func (l *State) settle() {
 	l.promote()
-	if l.aliasesStale && l.address.lost { // a service or a check has changed
-		l.reviewAddressChecks()
-	}
+	l.settleAddress()
 	if l.aliasesStale {
 		l.expose()
 	}

@@ -18,7 +18,7 @@ var starts = []Mutant{
 		Preset: "health", File: "node/local/address.go", Old: "now+addressGrace)", New: "now+time.Hour)"},
 	{Name: "sync-restores-lost-address", What: "a sync from a host's new address brings its instances at the lost address back",
 		Preset: "health", File: "node/local/comeback.go", Old: "		c.due, c.report = false, s.nextID()\n",
-		New: "		c.due, c.report = false, s.nextID()\n		l.findAddress(false, \"\")\n"},
+		New: "		c.due, c.report = false, s.nextID()\n		l.findAddress(\"\", \"\")\n"},
 	{Name: "unconfirmed-node-unchecked", What: "a node that the servers cannot reach gets no serfHealth, and outlives a power cut",
 		Preset: "health", File: "node/local/diff.go", Old: "	if known { //", New: "	if known && len(checks) > 0 { //"},
 }

@@ -63,6 +63,6 @@ func Or(n Network) Network {
 
 // Interfaces is a [Network] that knows the addresses of its host, as the network of the operating system does.
 type Interfaces interface {
-	// HasAddress tells whether an interface that is up has the address.
+	// HasAddress tells whether an interface has the address.
 	HasAddress(netip.Addr) (bool, error)
 }

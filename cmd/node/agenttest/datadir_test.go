@@ -49,7 +49,7 @@ var dataFiles = []dataFile{
 	{"secure/operator-token", "", "**Secret.** With 'secure', on the first server only: a management token. The file is " +
 		"named 'operator-token.new' until the token is valid."},
 	{"serf/member", "", "The name and address of the agent in the LAN pool. They reveal a copied data directory."},
-	{"serf/address", "", "The advertised address, if it has been on an interface, so that a restart does not hide its loss."},
+	{"serf/address", "", "The advertised address if it has been on an interface, and whether its loss has failed instances."},
 	{"serf/incarnation", "", "The incarnation of the agent in the LAN pool."},
 	{"serf/peers", "", "Address, name and ID of up to 512 members, also failed ones, which the agent rejoins after a restart."},
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},

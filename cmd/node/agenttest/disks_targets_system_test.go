@@ -97,7 +97,7 @@ func smallTargets() []diskTarget {
 	for _, pattern := range strings.Fields(`node-id acl-tokens.json server_metadata.json
 		secure/ca.pem secure/member.json secure/server.pem secure/server-key.pem secure/invitation.json
 		serf/member serf/incarnation serf/peers serf/event-clock serf/cluster serf/upgraded-from serf/remote-incarnation
-		serf/remote-peers serf/local.keyring serf/remote.keyring services/[^p]* services/ports/assigned
+		serf/address serf/remote-peers serf/local.keyring serf/remote.keyring services/[^p]* services/ports/assigned
 		checks/[^s]* checks/state/*`) {
 		name := strings.NewReplacer("/*", "", "/[^s]*", "", "/[^p]*", "", "/", "-").Replace(pattern)
 		targets = append(targets, diskTarget{name, pattern, nil, textBlock})

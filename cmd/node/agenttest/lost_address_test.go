@@ -10,7 +10,7 @@ import (
 )
 
 // renumbering returns a cluster whose first client agent has the instances "here" and "elsewhere", each with a narrow token.
-// That agent's configuration has one more line, in which %s is its address.
+// The agent's token may not read them. That agent's configuration has one more line, in which %s is its address.
 func renumbering(w *World, line string) (server, x *Agent) {
 	c := w.NewCluster(Spec{Servers: 1, Clients: 2, ACL: true})
 	server, x = c.Servers[0], c.Clients[0]
@@ -19,10 +19,15 @@ func renumbering(w *World, line string) (server, x *Agent) {
 		a.Start()
 	}
 	w.await("the first token", func() bool { return x.as(RootToken, "PUT /v1/kv/ready", "").OK() })
+	policy := server.create("/v1/acl/policy", fmt.Sprintf(`{"Name": "node", "Rules": "node \"%s\" { policy = \"write\" }"}`, x.Name))
+	agentToken := server.create("/v1/acl/token", fmt.Sprintf(`{"Policies": [{"ID": %q}]}`, policy.ID)).SecretID
+	x.Crash()
+	x.Config = append(x.Config, fmt.Sprintf(`acl { tokens { agent = %q } }`, agentToken))
+	x.Start()
 	for name, address := range map[string]string{"here": "", "elsewhere": "192.0.2.1"} {
 		token := server.create("/v1/acl/token", fmt.Sprintf(`{"ServiceIdentities": [{"ServiceName": %q}]}`, name))
 		body := fmt.Sprintf(`{"Name": %q, "Address": %q}`, name, address)
-		require.True(w, x.as(token.SecretID, "PUT /v1/agent/service/register", body).OK())
+		w.await("the registration", func() bool { return x.as(token.SecretID, "PUT /v1/agent/service/register", body).OK() })
 		server.awaitInstances(name, 1)
 	}
 	return server, x
