@@ -191,3 +191,26 @@ func TestOneTargetWithSeveralWeights(t *testing.T) {
 		}
 	}
 }
+
+// A recursor that refuses a host name does not serve it, and the client's resolver may. Any other failure may pass.
+func TestRecursorsThatRefuseAHostName(t *testing.T) {
+	t.Parallel()
+	refuses, _ := recursor(t, func(r *dns.Msg) *dns.Msg { return new(dns.Msg).SetRcode(r, dns.RcodeRefused) })
+	fails, _ := recursor(t, failing)
+	knows, _ := recursor(t, answering)
+	all := map[string][]*catalog.CheckServiceNode{"db": {on("db", "db.test")}, "via": hosted("db.service.consul")}
+	for _, c := range []struct {
+		recursors  []string
+		name, want string
+	}{
+		{[]string{refuses}, "db.service", "NOERROR 1 CNAME"},
+		{[]string{refuses}, "db.node", "NOERROR 1 CNAME"},
+		{[]string{refuses, refuses}, "via.service", "NOERROR 2 CNAME"},
+		{[]string{refuses, knows}, "db.service", "NOERROR 1 CNAME 1 A"},
+		{[]string{refuses, fails}, "db.service", "SERVFAIL"},
+		{[]string{fails, refuses}, "db.service", "SERVFAIL"},
+	} {
+		cfg := Config{Datacenter: "dc1", Recursors: c.recursors, QueryTimeout: time.Minute, RecursorTimeout: time.Minute}
+		require.Equal(t, c.want, summary(lookUp(t, New(cfg, &fake{services: all}, nil), c.name, dns.TypeA, 0)), c)
+	}
+}

@@ -11,7 +11,10 @@ import (
 	"github.com/miekg/dns"
 )
 
-var errBusy = errors.New("too many queries are waiting for recursors")
+var (
+	errBusy       = errors.New("too many queries are waiting for recursors")
+	errAllRefused = errors.New("no recursor serves this name")
+)
 
 // recurse passes a name outside our domain to the recursors.
 func (q *query) recurse() {
@@ -41,7 +44,8 @@ func (q *query) pass(resp *dns.Msg) {
 	}
 }
 
-// resolve asks the recursors for the addresses of an outside name, and returns nothing if they do not know it.
+// resolve asks the recursors for the addresses of an outside name, and returns nothing if they do not know it. If all
+// of them refuse the name, the client's own resolver may still know it.
 func (q *query) resolve(name string, kind uint16) ([]dns.RR, error) {
 	if len(q.cfg.Recursors) == 0 {
 		return nil, nil
@@ -50,6 +54,9 @@ func (q *query) resolve(name string, kind uint16) ([]dns.RR, error) {
 		kind = dns.TypeA
 	}
 	resp, err := q.exchange(q.network(), name, kind, nil)
+	if errors.Is(err, errAllRefused) {
+		return nil, nil
+	}
 	if err == nil && resp.Truncated { // RFC 2181, section 9
 		if whole, failed := q.exchange("tcp", name, kind, nil); failed == nil {
 			resp = whole
@@ -108,6 +115,7 @@ func askRecursors(cfg *Config, network string, req *dns.Msg) (*dns.Msg, error) {
 		rand.Shuffle(len(recursors), func(i, j int) { recursors[i], recursors[j] = recursors[j], recursors[i] })
 	}
 	var failed error // in one line, for the log
+	allRefused := true
 	for _, addr := range recursors {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
 			addr = net.JoinHostPort(addr, "53")
@@ -117,6 +125,7 @@ func askRecursors(cfg *Config, network string, req *dns.Msg) (*dns.Msg, error) {
 		if err == nil && (resp.Rcode == dns.RcodeSuccess || resp.Rcode == dns.RcodeNameError) {
 			return resp, nil
 		}
+		allRefused = allRefused && err == nil && resp.Rcode == dns.RcodeRefused
 		if err == nil {
 			err = fmt.Errorf("%s responded with %s", addr, dns.RcodeToString[resp.Rcode])
 		}
@@ -124,6 +133,9 @@ func askRecursors(cfg *Config, network string, req *dns.Msg) (*dns.Msg, error) {
 			err = fmt.Errorf("%w; %w", failed, err)
 		}
 		failed = err
+	}
+	if allRefused {
+		failed = fmt.Errorf("%w: %w", errAllRefused, failed)
 	}
 	return nil, failed
 }
