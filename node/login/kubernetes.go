@@ -84,6 +84,20 @@ func (m *kubernetesMethod) identify(ctx context.Context, _ time.Time, proof *Pro
 	return byServiceAccount(namespace, name, review.Status.User.UID), nil
 }
 
+// server is the URL of the API server; empty: Host is invalid. The rule is that of rest.DefaultServerURL, whose package
+// would link client-go into the simulator.
+func (s *kubernetesSettings) server() string {
+	base, isURL := s.Host, strings.Contains(s.Host, "://")
+	if !isURL {
+		base = "https://" + base
+	}
+	base = strings.TrimSuffix(base, "/")
+	if u, err := url.Parse(base); err != nil || u.Host == "" || !isURL && u.Path != "" {
+		return ""
+	}
+	return base
+}
+
 // ask sends a request to the API server: POST with a body, or GET without one.
 func (m *kubernetesMethod) ask(ctx context.Context, path string, body, answer any) error {
 	verb, text := http.MethodGet, []byte(nil)
@@ -91,7 +105,7 @@ func (m *kubernetesMethod) ask(ctx context.Context, path string, body, answer an
 		verb = http.MethodPost
 		text, _ = json.Marshal(body)
 	}
-	r, err := http.NewRequestWithContext(ctx, verb, strings.TrimSuffix(m.Host, "/")+path, bytes.NewReader(text))
+	r, err := http.NewRequestWithContext(ctx, verb, m.server()+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}

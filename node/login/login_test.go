@@ -307,3 +307,16 @@ func FuzzClaims(f *testing.F) {
 		})
 	})
 }
+
+func TestKubernetesHosts(t *testing.T) {
+	t.Parallel()
+	for host, want := range map[string]string{"api": "https://api", "api:6443": "https://api:6443",
+		"[fd00::1]:6443": "https://[fd00::1]:6443", "http://api/behind/proxy/": "http://api/behind/proxy",
+		"api/path": "", "api:port": "", "https://": "", "https://a b": ""} {
+		s := kubernetesSettings{Host: host, CACert: "x", ServiceAccountJWT: "x"}
+		require.Equal(t, want, s.server(), host)
+		if want == "" {
+			require.EqualError(t, s.check(), "Config.Host must be a host, a host with a port, or a URL")
+		}
+	}
+}

@@ -417,6 +417,11 @@ func TestKubernetes(t *testing.T) {
 	require.ErrorContains(t, err, "failed to parse and validate JWT")
 	_, err = attempt(t, m, tokenOf("hasty"), rule)
 	require.ErrorIs(t, err, ErrBusy)
+	address := api.Listener.Addr().String()
+	for _, settings["Host"] = range []string{address, address + "/", api.URL + "/"} {
+		_, err = attempt(t, methodOf(t, "kubernetes", settings), tokenOf("good"), rule)
+		require.NoError(t, err, settings["Host"])
+	}
 	settings["ServiceAccountJWT"] = tokenOf("other")
 	_, err = attempt(t, methodOf(t, "kubernetes", settings), tokenOf("good"), rule)
 	require.ErrorContains(t, err, `403 Forbidden to POST /apis/authentication.k8s.io/v1/tokenreviews: User "other" cannot`)

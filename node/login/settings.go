@@ -224,6 +224,9 @@ func (s *kubernetesSettings) check() error {
 			return fmt.Errorf("Config.%s is required", setting.name)
 		}
 	}
+	if s.server() == "" {
+		return errors.New("Config.Host must be a host, a host with a port, or a URL")
+	}
 	if !x509.NewCertPool().AppendCertsFromPEM([]byte(s.CACert)) {
 		return errors.New("error parsing kubernetes ca cert: data does not contain any valid RSA or ECDSA certificates")
 	}
