@@ -235,7 +235,7 @@ func ServicesIn(paths []string) (out []map[string]any, warnings []string, err er
 }
 
 // Section reads a section of files and folders, for a program that shares them with the agent. Inner keys have dots, as
-// in log.level.
+// in log.level. The first object of a list counts like a single object, and the others have an index, as in a[1].b.
 func Section(paths []string, name string) (map[string]any, error) {
 	o := options{files: paths}
 	sources, _, problems := o.sources()
@@ -249,9 +249,14 @@ func Section(paths []string, name string) (map[string]any, error) {
 
 func spread(above string, section, out map[string]any) {
 	for name, v := range section {
-		if inner, ok := v.(map[string]any); ok {
+		switch inner := sectionList(v).(type) {
+		case map[string]any:
 			spread(above+name+".", inner, out)
-		} else {
+		case []map[string]any:
+			for i, object := range inner {
+				spread(above+name+when(i > 0, fmt.Sprintf("[%d]", i), "")+".", object, out)
+			}
+		default:
 			out[above+name] = v
 		}
 	}

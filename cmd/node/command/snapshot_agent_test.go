@@ -23,6 +23,18 @@ func TestBackupUsage(t *testing.T) {
 		{`{"snapshot_agent": {"aws_storage": {"s3_bucket": "b"}}}`, "-interval=0s",
 			"snapshot_agent.aws_storage.s3_bucket is not " +
 				"supported: snapshots are saved in the directory local_storage.path\n"},
+		{`{"snapshot_agent": {"backup_destinations": {"aws_storage": [{"s3_bucket": "b"}]}}}`, "",
+			"snapshot_agent.backup_destinations.aws_storage.s3_bucket is not " +
+				"supported: snapshots are saved in the directory local_storage.path\n"},
+		{`{"snapshot_agent": {"backup_destinations": {"local_storage": [{"path": "a"}, {"path": "b"}]}}}`, "",
+			"snapshot_agent.backup_destinations.local_storage[1].path is not supported: " + oneDirectory + "\n"},
+		{`{"snapshot_agent": {"local_storage": {"path": "a"}, "backup_destinations": {"local_storage": [{"path": "b"}]}}}`,
+			"", "snapshot_agent.local_storage.path differs from the path in backup_destinations: " + oneDirectory + "\n"},
+		{`{"snapshot_agent": {"log": {"enable_syslog": true}}}`, "",
+			"snapshot_agent.log.enable_syslog is not supported: remove it, and collect the log from standard output\n"},
+		{`{"snapshot_agent": {"login": {"auth_method": "k"}}}`, "",
+			"snapshot_agent.login.auth_method is not supported: remove it, and set token or -token-file\n"},
+		{`{"snapshot_agent": {"colour": "red"}}`, "", "snapshot_agent.colour is not supported: remove it\n"},
 		{`{"snapshot_agent": {"snapshot": {"interval": "soon"}}}`, "", "snapshot_agent.snapshot.interval: parse error\n"},
 	} {
 		args := append([]string{"snapshot", "agent"}, strings.Fields(c[1])...)
@@ -79,4 +91,32 @@ func TestBackupsRotate(t *testing.T) {
 	works = false
 	require.Equal(t, 1, save())
 	require.Equal(t, after, names())
+}
+
+// Files for Consul Enterprise often spell out the defaults of features that they do not use.
+func TestBackupDestinations(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, "../../../testdata/v1/state/archive.snap")
+	}))
+	defer server.Close()
+	for name, text := range map[string]string{
+		"defaults.json": `{"snapshot_agent": {"license_path": "", "login": {"auth_method": "", "meta": {}},
+			"log": {"enable_syslog": false, "syslog_facility": "LOCAL0"}, "snapshot": {"local_scratch_path": ""},
+			"backup_destinations": {"local_storage": [{"path": "DIR"}], "azure_blob_storage": [],
+				"aws_storage": [{"s3_bucket": "", "s3_key_prefix": "consul-snapshot"}], "google_storage": [{"bucket": ""}]}}}`,
+		"both.json": `{"snapshot_agent": {"local_storage": {"path": "DIR"}, "aws_storage": {"s3_key_prefix": "consul-snapshot"},
+			"backup_destinations": {"local_storage": [{"path": "DIR"}]}}}`,
+		"block.hcl": `snapshot_agent { backup_destinations { local_storage { path = "DIR" } } }`,
+		"list.hcl":  `snapshot_agent { backup_destinations { local_storage = [{ path = "DIR" }] } }`,
+	} {
+		dir, file := t.TempDir(), filepath.Join(t.TempDir(), name)
+		require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(text, "DIR", filepath.ToSlash(dir))), 0o600))
+		code := Commands(new(clitest.UI))["snapshot agent"].Run([]string{"-http-addr", server.URL, "-interval=0",
+			"-config-file", file})
+		require.Zero(t, code, name)
+		saved, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		require.Len(t, saved, 1, name)
+	}
 }
