@@ -97,6 +97,7 @@ type Agent struct {
 	grpc        []grpcListeners
 	watches     *watches
 	lookups     lookups
+	lackingKey  map[string]string // by pool, the path of a saved keyring that lacked the configured key at the start
 
 	ctx       context.Context // ends with the process
 	cancel    context.CancelFunc
@@ -144,6 +145,7 @@ func Start(cfg Config) (*Agent, error) {
 	<-a.reloading
 	a.warnOfOwnCertificate()
 	a.joinAtStart()
+	go a.watchKeyring()
 	if a.cfg.Node.Server {
 		go a.followRateLimit()
 		go a.watchRefusals()

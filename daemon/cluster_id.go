@@ -185,6 +185,9 @@ func (a *Agent) clusterStats(n *node.Node) map[string]string {
 	if lost := n.LostCluster(); lost != "" {
 		stats["lost_cluster"] = string(lost)
 	}
+	if file := a.isolatingKeyring(n); file != "" {
+		stats["keyring_without_key"] = file
+	}
 	if b := a.blocker(n); b.Kind != "" {
 		stats["blocker"], stats["blocker_cause"], stats["blocker_remedy"] = string(b.Kind), b.String(), b.Remedy
 	}

@@ -100,7 +100,7 @@ func (a *Agent) join(ctx context.Context, seeds []netip.AddrPort, wan bool, lan 
 	}
 	switch {
 	case joined == 0:
-		return 0, 0, errors.Join(a.causes(ctx, failed), err)
+		return 0, 0, errors.Join(a.causes(ctx, failed), err, a.savedKeyringError(wan))
 	case others == 0:
 		a.log.Info("agent: (" + poolName(wan) + ") reached only this agent itself")
 	default:

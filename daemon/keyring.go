@@ -17,6 +17,7 @@ import (
 // configurations.
 func (a *Agent) keyrings(cfg *node.Config) error {
 	cfg.LAN.Random, cfg.WAN.Random = rand.Reader, rand.Reader
+	a.lackingKey = map[string]string{}
 	keep := a.files != nil && !a.cfg.DisableKeyringFile
 	cfg.LAN.KeepKeyring, cfg.WAN.KeepKeyring = keep, keep
 	var err error
@@ -73,6 +74,9 @@ func (a *Agent) keyring(cfg *node.Config, pool, name string, like *gossip.Keyrin
 	}
 	if given != nil && !ring.Has(given.Primary().Sum()) {
 		a.log.Warn("agent: " + pool + " keyring exists but -encrypt given, using keyring")
+		if !a.cfg.Secure { // with secure, the agent fetches the right key by itself
+			a.lackingKey[pool] = filepath.Join(a.cfg.DataDir, "serf", name)
+		}
 	}
 	return ring, nil
 }

@@ -63,6 +63,8 @@ var otherTopics = map[string]string{
 
 	"keys, whose remedy keyring_absent_test.go follows": "wan-key-differs",
 
+	"a saved keyring, whose remedy keyring_saved_test.go follows": "keyring-differs",
+
 	"DNS, whose remedy acl_hidden_test.go follows": "dns-token-denied",
 
 	"checks, whose remedy check_taken_test.go follows": "check-taken",

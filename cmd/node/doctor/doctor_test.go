@@ -252,6 +252,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{"consul":{"consul_in_wan":"10.0.0.9:8302"},`),
 		"wan-key-differs": one("a and the server at 10.2.0.1 in dc2 use different gossip keys", self, `"Stats":{`,
 			`"Stats":{"consul":{"wan_other_keys":"dc2=10.2.0.1"},`, leader+"?dc=dc2", "10.2.0.1:8300", "403"),
+		"keyring-differs": one("its saved keyring /d/serf/local.keyring lacks the gossip key", self, `"Stats":{`,
+			`"Stats":{"consul":{"keyring_without_key":"/d/serf/local.keyring"},`),
 		"agents-denied": one("a has denied the registration of web.", self, `"Stats":{`,
 			`"Stats":{"consul":{"consul_agents_denied":"web"},`),
 		"agents-unserved": one("These servers do not serve Consul agents: a, b.", members,

@@ -76,6 +76,7 @@ var rules = []rule{
 		"If these servers replace lost ones, restore a snapshot there. If the agent is newer than the snapshot, or " +
 			"there is none, run 'PROGRAM invite -data-dir=DIR' on one of them, and restart the agent with the new join " +
 			"secret. Then register those of its services again whose tokens are lost."},
+	savedKeyringRule,
 	{endpoint.KeyRefused, Problem, "A server has no leader, and shares no gossip key with another one that is running.",
 		each(blocked(endpoint.KeyRefused)), nil,
 		"Do not recover the cluster. Stop the server that has missed a key rotation, give it the files serf/*.keyring " +
