@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"concord/gossip/serf/logs"
 	"concord/internal/durable"
+	"concord/internal/mounts"
 )
 
 const mountRemedy = "the file is a mount point, so it cannot be replaced: mount its directory instead, and restart the agent"
@@ -34,7 +34,7 @@ func replaceFile(path string, data []byte, mode os.FileMode) error {
 
 // explainMount adds the remedy to an error, if the cause is that the file is mounted by itself.
 func explainMount(path string, err error) error {
-	if errors.Is(err, syscall.EBUSY) || isMountPoint(path) {
+	if errors.Is(err, syscall.EBUSY) || mounts.IsPoint(path) {
 		return fmt.Errorf("%s (%w)", mountRemedy, err)
 	}
 	return err
@@ -42,36 +42,10 @@ func explainMount(path string, err error) error {
 
 // warnOfMounts tells at the start which changes will fail, because one such member blocks a key rotation of the pool.
 func (a *Agent) warnOfMounts() {
-	if isMountPoint(a.cfg.KeyringFile) {
+	if mounts.IsPoint(a.cfg.KeyringFile) {
 		a.log.Printf(logs.Warn, "agent: Keys cannot be changed in %s: %s", a.cfg.KeyringFile, mountRemedy)
 	}
-	if isMountPoint(a.cfg.TagsFile) {
+	if mounts.IsPoint(a.cfg.TagsFile) {
 		a.log.Printf(logs.Warn, "agent: Tags cannot be changed in %s: %s", a.cfg.TagsFile, mountRemedy)
 	}
-}
-
-// isMountPoint tells whether something is mounted at the path itself. Only Linux tells that.
-func isMountPoint(path string) bool {
-	if path == "" {
-		return false
-	}
-	mounts, unknown := os.ReadFile("/proc/self/mountinfo")
-	path, err := filepath.Abs(path)
-	if unknown != nil || err != nil {
-		return false
-	}
-	dir, err := filepath.EvalSymlinks(filepath.Dir(path)) // a link to a mount point can be replaced
-	return err == nil && listsMount(string(mounts), filepath.Join(dir, filepath.Base(path)))
-}
-
-// listsMount looks for a mount point in the format of proc_pid_mountinfo(5).
-func listsMount(mounts, path string) bool {
-	const mountPoint = 4
-	path = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`).Replace(path)
-	for line := range strings.Lines(mounts) {
-		if fields := strings.Split(line, " "); len(fields) > mountPoint && fields[mountPoint] == path {
-			return true
-		}
-	}
-	return false
 }

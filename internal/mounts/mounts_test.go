@@ -1,4 +1,4 @@
-package serf
+package mounts
 
 import (
 	"testing"
