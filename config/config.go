@@ -68,6 +68,27 @@ func fromArguments(args []string, anyHost bool) (Runtime, []string, error) {
 	return rt, warnings, err
 }
 
+// DataDir returns the data_dir that the arguments set, even if other settings are invalid; empty: there is none, or -dev
+// ignores it. It skips pipes, because Load would then find them empty.
+func DataDir(args []string) (dir string) {
+	var o options
+	fs, flags := flagSet(&o)
+	if fs.Parse(args) != nil || o.dev {
+		return ""
+	}
+	o.files = slices.DeleteFunc(o.files, func(path string) bool {
+		info, err := os.Stat(path)
+		return err != nil || !info.IsDir() && !info.Mode().IsRegular()
+	})
+	sources, _, _ := o.sources()
+	for _, s := range append(sources, flags()) {
+		if text, _ := s.values["data_dir"].(string); text != "" {
+			dir = text
+		}
+	}
+	return dir
+}
+
 // ErrFormat tells that a format of configuration files is unknown.
 var ErrFormat = errors.New("-config-format must be either 'hcl' or 'json'")
 

@@ -9,6 +9,7 @@ RUN git config --global --add safe.directory /src && deploy/build /root-of-image
  && ln -s concord /root-of-image/bin/consul \
  && mkdir -p /root-of-image/etc/concord.d /root-of-image/etc/ssl/certs /root-of-image/var/lib /root-of-image/consul /empty \
  && echo 'data_dir = "/consul/data"' >/root-of-image/consul/default.hcl \
+ && ln -s /dev/shm/concord-http-address /root-of-image/consul/http-address \
  && cp /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs/ \
  && echo 'concord:x:65532:65532::/var/lib/concord:/bin/false' >/root-of-image/etc/passwd
 
@@ -22,7 +23,7 @@ VOLUME /var/lib/concord /consul/data
 # The program then heeds the commands, folders and variables that people know from the image of Consul.
 ENV CONCORD_IMAGE=/consul
 EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8501 8502 8503 8600 8600/udp
-# This asks only the process, so it needs no token and no server.
+# This asks only the process, so it needs no token and no server. The agent writes its address to /consul/http-address.
 HEALTHCHECK CMD ["/bin/concord", "probe"]
 ENTRYPOINT ["/bin/concord"]
 CMD ["agent", "-dev", "-client", "0.0.0.0"]

@@ -58,6 +58,7 @@ func (c *agentCommand) Completes() (*flag.FlagSet, bool) { return config.Flags()
 
 // Run runs the agent. It returns 0 if the agent was told to end, and 1 if it could not start or go on.
 func (c *agentCommand) Run(args []string) int {
+	args, imageWarnings := withImageDirectories(args)
 	rt, warnings, err := config.Load(args)
 	if errors.Is(err, config.ErrHelp) {
 		c.ui.Output(c.Help())
@@ -85,6 +86,9 @@ func (c *agentCommand) Run(args []string) int {
 	if err != nil {
 		c.ui.Error("==> " + err.Error())
 		return 1
+	}
+	for _, w := range imageWarnings {
+		log.Warn("agent: " + w)
 	}
 	logOverrides(rt, log)
 	logNested(rt, log, hclog.Info)
@@ -122,6 +126,7 @@ func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os
 		adviseOnFailure(rt, log, err)
 		return 1, false
 	}
+	publishAddress(&cfg, log)
 	c.banner(cfg, p)
 	con.log.open()
 	go files.Run(p, func() { signals <- syscall.SIGHUP })

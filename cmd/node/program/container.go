@@ -26,12 +26,14 @@ func inContainer(args []string) ([]string, error) {
 	if len(args) > 0 && slices.Contains([]string{"consul", "concord"}, args[0]) {
 		args = args[1:]
 	}
+	if len(args) > 0 && args[0] == "probe" {
+		return args, aimProbe(folder, args[1:])
+	}
 	if len(args) == 0 || args[0] != "agent" {
 		return args, nil
 	}
 	// What the user writes counts before the file with the defaults.
-	out := []string{"agent", "-config-file=" + filepath.Join(folder, imageDefaults),
-		"-config-dir=" + filepath.Join(folder, "config")}
+	out := []string{"agent", "-config-file=" + filepath.Join(folder, imageDefaults), configDirFlag(folder)}
 	const local = "CONSUL_LOCAL_CONFIG"
 	if text := os.Getenv(local); text != "" {
 		if _, err := entrytext.Object(text); err != nil {
@@ -50,6 +52,8 @@ func inContainer(args []string) ([]string, error) {
 	}
 	return append(out, args[1:]...), nil
 }
+
+func configDirFlag(folder string) string { return "-config-dir=" + filepath.Join(folder, "config") }
 
 // addressOf is the first address of a network interface, of IPv4 if it has one.
 func addressOf(name string) (string, error) {
