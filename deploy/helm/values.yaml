@@ -6,6 +6,7 @@ image:
 datacenter: dc1
 
 # Name of a Secret whose .hcl and .json files all agents read, such as {encrypt = "..."}. It must exist already.
+# Set it at the installation: a running cluster needs three upgrades for a gossip key (see docs/install.md).
 secret: ""
 
 server:

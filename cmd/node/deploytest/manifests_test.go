@@ -97,3 +97,12 @@ func shipped(t testing.TB, path string) []byte {
 	require.NoError(t, err)
 	return text
 }
+
+// A rolling update cannot add a gossip key, so the first pods must have it.
+func TestTheManualInstallsTheChartWithItsSecret(t *testing.T) {
+	t.Parallel()
+	manual := string(shipped(t, "docs/install.md"))
+	require.Regexp(t, `create namespace concord\nkubectl -n concord create secret generic concord-keys .*\n`+
+		`helm install .* --set secret=concord-keys\n`, manual)
+	require.NotRegexp(t, `helm upgrade .*secret=`, manual)
+}
