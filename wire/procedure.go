@@ -269,6 +269,8 @@ type Reply struct {
 	Verifications []Verification
 	// Unconfirmed comes with the leader's Raft configuration; nil: it has confirmed all members that it has asked.
 	Unconfirmed *Unconfirmed
+	// CATrouble comes with it too; nil: the leader has found none.
+	CATrouble *CATrouble
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.

@@ -48,6 +48,19 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.List(c, &r.Writes, codeWriteID)
 	c.Rare()
 	field.Optional(c, &r.Unconfirmed)
+	c.Rare()
+	field.Optional(c, &r.CATrouble)
+}
+
+// CATrouble is what the leader's last check of the mesh CA has found.
+type CATrouble struct {
+	CannotSign bool   // if false, the CA signs, but cannot renew its intermediate certificate
+	Reason     string // empty: there is no trouble
+}
+
+func (t *CATrouble) Fields(c *field.Coder) {
+	c.Bool(&t.CannotSign)
+	c.String(&t.Reason)
 }
 
 func (s *Condition) Fields(c *field.Coder) {
@@ -73,7 +86,7 @@ func (e *LogEnd) Fields(c *field.Coder) {
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.
 func (r *Reply) Digest() uint64 {
 	same := *r
-	same.Version, same.Unconfirmed = 0, nil
+	same.Version, same.Unconfirmed, same.CATrouble = 0, nil, nil
 	same.Verifications = nil // their ages are no news for those who wait for another configuration
 	if r.Health != nil {     // it tells how long ago something was, which differs each time
 		health := *r.Health

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,8 +43,9 @@ func (memory) Adopt(store.Store) error     { return nil }
 
 // cluster answers as a datacenter with one server would, also for the other one.
 type cluster struct {
-	keeper *Keeper
-	other  *cluster
+	keeper  *Keeper
+	other   *cluster
+	trouble atomic.Value // wire.CATrouble
 
 	mu      sync.Mutex
 	m       *machine.Machine
@@ -57,7 +59,11 @@ func newCluster(t *testing.T, cfg Config, other *cluster, records ...catalog.Por
 	m, err := machine.Open(memory{records})
 	require.NoError(t, err)
 	c := &cluster{m: m, changed: make(chan struct{}), other: other}
-	cfg.Leads, cfg.Token = func() bool { return true }, func() string { return "" }
+	cfg.Token = func() string { return "" }
+	cfg.Checked = func(found wire.CATrouble) { c.trouble.Store(found) }
+	if cfg.Leads == nil {
+		cfg.Leads = func() bool { return true }
+	}
 	if cfg.Changed == nil {
 		cfg.Changed = func(*catalog.Authority) error { return nil }
 	}

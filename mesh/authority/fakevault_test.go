@@ -32,6 +32,7 @@ type fakeMount struct {
 	pairs map[string]ca.Pair // by issuer
 	first string             // the issuer that signs by default
 	key   []byte             // of the last request
+	keys  int                // that it has made for intermediates
 	max   time.Duration      // the longest life of a certificate
 }
 
@@ -137,6 +138,7 @@ func (m *fakeMount) answer(path string, in object) (object, error) {
 	case "intermediate/generate/internal":
 		pair, fail := ca.Request(ca.KeyKind{})
 		m.key = pair.Key
+		m.keys++
 		return object{"csr": string(pair.Cert)}, fail
 	case "root/sign-intermediate":
 		cert, err = signer.Delegate([]byte(text("csr")), text("common_name"), life, time.Now())
@@ -146,14 +148,14 @@ func (m *fakeMount) answer(path string, in object) (object, error) {
 		issuer := fmt.Sprintf("issuer-%d", len(m.pairs))
 		m.pairs[issuer] = ca.Pair{Cert: []byte(text("certificate")), Key: m.key}
 		return object{"imported_issuers": []string{issuer}}, nil
-	case "roles/leaf-cert":
+	case "roles/leaf-cert", "roles/concord-leaf":
 	default:
 		cert, err = m.leaf(strings.Split(path, "/"), text, life)
 	}
 	return object{"certificate": string(cert)}, err
 }
 
-// leaf answers issuer/NAME/sign/leaf-cert.
+// leaf answers issuer/NAME/sign/ROLE.
 func (m *fakeMount) leaf(path []string, text func(string) string, life time.Duration) ([]byte, error) {
 	if len(path) != 4 || path[0] != "issuer" || path[2] != "sign" {
 		return nil, fmt.Errorf("unsupported path")

@@ -54,6 +54,8 @@ type Config struct {
 	Follows func(context.Context, *catalog.Answer) bool
 	// Changed is called when the authority has changed, and may fail.
 	Changed func(*catalog.Authority) error
+	// Checked gets what each of the leader's checks has found; nil: nobody wants that.
+	Checked func(wire.CATrouble)
 	// Network leads to Vault; nil: the operating system.
 	Network network.Network
 	Log     hclog.Logger
@@ -68,6 +70,12 @@ type Keeper struct {
 	// changes counts the requests to change the configuration.
 	changes atomic.Uint64
 
+	failed atomic.Pointer[failedKeys] // see firstKeys
+	// wake makes Run begin its next round at once.
+	wake chan struct{}
+	// Only Run uses health.
+	health health
+
 	mu      sync.Mutex
 	busy    int // certificates that are being signed
 	vault   *inVault
@@ -78,7 +86,8 @@ type Keeper struct {
 // NewKeeper returns a Keeper. Run makes it look after the authority.
 func NewKeeper(cfg Config, servers Servers) *Keeper {
 	cfg.Provider, cfg.Primary = cmp.Or(cfg.Provider, BuiltIn), cmp.Or(cfg.Primary, cfg.Datacenter)
-	return &Keeper{cfg: cfg, servers: servers, rate: rate.NewLimiter(rate.Inf, 1), limited: loglimit.New(cfg.Log)}
+	return &Keeper{cfg: cfg, servers: servers, rate: rate.NewLimiter(rate.Inf, 1), limited: loglimit.New(cfg.Log),
+		wake: make(chan struct{}, 1)}
 }
 
 const (
@@ -98,25 +107,30 @@ type noLeader struct{ error }
 
 // Run looks after the authority until the context ends.
 func (k *Keeper) Run(ctx context.Context) {
-	pause, wait, primary := retry, retry, make(chan struct{}, 1)
+	pause, wait, wake := retry, retry, k.wake
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { k.watchElections(ctx, wake) })
 	if k.cfg.Primary != k.cfg.Datacenter {
-		var watching sync.WaitGroup
-		defer watching.Wait()
-		watching.Go(func() { k.watchPrimary(ctx, primary) })
+		watching.Go(func() { k.watchPrimary(ctx, wake) })
 	}
 	for index := uint64(0); ctx.Err() == nil; {
-		a, next, err := k.readUnless(ctx, primary, index, wait)
-		if wait = k.patience(); err == nil && a == nil {
-			wait = retry // this server may lead by then, and has to create it
-		}
+		a, next, err := k.readUnless(ctx, wake, index, wait)
+		absent := err == nil && a == nil
 		if err == nil && a != nil {
 			err = k.tell(ctx)
 		}
 		if err == nil && k.cfg.Leads() {
-			err = k.tend(ctx, a)
+			k.health = health{}
+			if err = k.tend(ctx, a); k.cfg.Checked != nil {
+				k.cfg.Checked(k.health.trouble())
+			}
+		}
+		if wait = k.patience(); absent {
+			wait = retry // this server may lead by then, and has to create it
 		}
 		if errors.Is(err, errPrimaryLost) { // the node reports that, and its end need not change any roots
-			err, wait = nil, patient
+			err, wait = nil, min(patient, k.patience())
 		}
 		if err == nil && a == nil {
 			err = errNone
@@ -139,9 +153,9 @@ func (k *Keeper) Run(ctx context.Context) {
 		// The next read must not block: a change in the primary datacenter is signalled only once.
 		index, pause = 0, min(2*pause, retryMax)
 		select {
-		case <-primary:
+		case <-wake:
 			pause = retry
-		case <-time.After(pause):
+		case <-time.After(min(pause, k.patience())):
 		case <-ctx.Done():
 		}
 	}
@@ -165,8 +179,12 @@ func (k *Keeper) tell(ctx context.Context) error {
 // patience is how long the leader does nothing if nothing changes.
 func (k *Keeper) patience() time.Duration {
 	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.cfg.Primary != k.cfg.Datacenter || k.vault != nil { // Vault's tokens may be short-lived
+	inUse := k.vault
+	k.mu.Unlock()
+	switch {
+	case inUse != nil && k.cfg.Leads(): // Vault's tokens may be short-lived
+		return max(inUse.client.Due(followEvery), retry)
+	case k.cfg.Primary != k.cfg.Datacenter:
 		return followEvery
 	}
 	return tendEvery
@@ -187,12 +205,18 @@ func (k *Keeper) read(ctx context.Context, after uint64, wait time.Duration) (*c
 	return resp.Answer.Value.(*catalog.Authority), resp.Answer.Index, nil
 }
 
-// current is the authority, or an error if there is none.
-func (k *Keeper) current(ctx context.Context) (*catalog.Authority, *Settings, error) {
+// stored is the authority, for which it waits a moment in a new cluster; nil: there is none.
+func (k *Keeper) stored(ctx context.Context) (*catalog.Authority, error) {
 	a, index, err := k.read(ctx, 0, 0)
 	if err == nil && a == nil {
 		a, _, err = k.read(ctx, max(index, 1), birth)
 	}
+	return a, err
+}
+
+// current is the authority, or an error if there is none that has a key.
+func (k *Keeper) current(ctx context.Context) (*catalog.Authority, *Settings, error) {
+	a, err := k.stored(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -213,9 +237,9 @@ func (k *Keeper) tend(ctx context.Context, a *catalog.Authority) error {
 	case k.cfg.Primary != k.cfg.Datacenter:
 		return k.follow(ctx, a)
 	case a == nil:
-		return k.found(ctx)
+		return k.renewed(a, k.found(ctx))
 	case a.PrivateKey == "":
-		return k.inherit(ctx, a)
+		return k.renewed(a, k.inherit(ctx, a))
 	case a.Config == nil || len(a.Roots) == 0:
 		return k.adopt(ctx, a)
 	}
@@ -229,19 +253,16 @@ func (k *Keeper) tend(ctx context.Context, a *catalog.Authority) error {
 func (k *Keeper) maintain(ctx context.Context, a *catalog.Authority) error {
 	p, s, err := k.configured(a.Config)
 	if err != nil {
+		k.health.sign = err
 		return err
 	}
-	if k.visit(ctx, p); a.IntermediateCert == "" || !halfOver(a.IntermediateCert) {
+	if k.check(ctx, a, p); a.IntermediateCert == "" || !halfOver(a.IntermediateCert) {
 		return nil
 	}
-	return k.rotate(ctx, a, a.Config, p, s)
-}
-
-// visit lets the provider do what is due. While it is in trouble, the certificates that services have are still good.
-func (k *Keeper) visit(ctx context.Context, p provider) {
-	if err := p.tend(ctx); err != nil {
-		k.cfg.Log.Warn("authority: the CA provider reports an error", "error", err)
+	if k.health.renew != nil {
+		return k.health.renew
 	}
+	return k.renewed(a, k.rotate(ctx, a, a.Config, p, s))
 }
 
 // errRace says that another server has changed the authority at the same time.
@@ -256,21 +277,19 @@ func (k *Keeper) write(ctx context.Context, a *catalog.Authority) error {
 }
 
 // found creates the authority of a new cluster.
-func (k *Keeper) found(ctx context.Context) error {
-	text, id := Initial(k.cfg.Settings)
-	s, _, err := ParseSettings(k.cfg.Provider, text)
+func (k *Keeper) found(ctx context.Context) error { return k.foundWith(ctx, *k.initial()) }
+
+func (k *Keeper) foundWith(ctx context.Context, config catalog.AuthorityConfig) error {
+	p, s, err := k.configured(&config)
 	if err != nil {
 		return err
 	}
+	_, id := Initial(k.cfg.Settings)
 	if given, err := ca.Parse([]byte(s.RootCert)); id == "" && err == nil {
 		id = clusterOf(given)
 	}
-	id = cmp.Or(id, uuid.NewString())
-	p, err := k.provider(&s)
-	if err != nil {
-		return err
-	}
-	own, err := p.found(ctx, id)
+	id = cmp.Or(config.ClusterID, id, uuid.NewString())
+	own, err := p.root(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -278,17 +297,36 @@ func (k *Keeper) found(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := try(ctx, p, own, root); err != nil {
+	if own, err = k.firstKeys(ctx, p, own, root); err != nil {
 		return err
 	}
 	root.IntermediateCerts = own.above()
-	config := &catalog.AuthorityConfig{ClusterID: id, Provider: k.cfg.Provider, Config: text}
+	config.ClusterID = id
 	err = k.write(ctx, &catalog.Authority{ID: id, PrivateKey: own.key, RootCert: own.root,
-		IntermediateCert: own.intermediate, Config: config, Roots: []*catalog.Root{root}})
+		IntermediateCert: own.intermediate, Config: &config, Roots: []*catalog.Root{root}})
 	if err == nil {
-		k.cfg.Log.Info("authority: initialized primary datacenter CA with provider", "provider", k.cfg.Provider)
+		k.cfg.Log.Info("authority: initialized primary datacenter CA with provider", "provider", config.Provider)
 	}
 	return err
+}
+
+// firstKeys completes and tries the keys of a new CA. Vault keeps those that fail, so the next attempt takes them again.
+func (k *Keeper) firstKeys(ctx context.Context, p provider, own keys, root *catalog.Root) (_ keys, err error) {
+	last := k.failed.Swap(nil)
+	if last != nil && last.by == p && last.root == own.root && !halfOver(last.intermediate) {
+		own = last.keys
+	} else if own, err = p.complete(ctx, root.ExternalTrustDomain, own); err != nil {
+		return own, err
+	}
+	if _, err = try(ctx, p, own, root); err != nil {
+		k.failed.Store(&failedKeys{own, p})
+	}
+	return own, err
+}
+
+type failedKeys struct {
+	keys
+	by provider
 }
 
 // inherit goes on with the authority of a Consul whose keys are in Vault. Its archive has the rest.
@@ -301,9 +339,10 @@ func (k *Keeper) inherit(ctx context.Context, a *catalog.Authority) error {
 	if err != nil {
 		return err
 	}
-	next := *a
-	next.RootCert = active.RootCert
-	return k.rotate(ctx, &next, a.Config, p, s)
+	if k.check(ctx, a, p); k.health.renew != nil {
+		return k.health.renew
+	}
+	return k.rotate(ctx, a, a.Config, p, s)
 }
 
 // adopt completes an authority of an earlier release, or from an archive that has only a part of it.

@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/url"
@@ -21,19 +22,23 @@ type keys struct {
 
 // provider has the keys of an authority, and signs with them.
 type provider interface {
-	// found makes or takes the root of a cluster, and what signs below it.
-	found(ctx context.Context, cluster string) (keys, error)
+	// root makes or takes the root of a cluster, and complete adds what signs below it.
+	root(ctx context.Context, cluster string) (keys, error)
+	complete(ctx context.Context, cluster string, k keys) (keys, error)
 	// request makes a key for an authority below the root of another datacenter. The pair has the request in place of the
 	// certificate.
 	request(ctx context.Context, kind ca.KeyKind) (ca.Pair, error)
 	// install takes the certificate for a request, and returns the key to sign with.
-	install(ctx context.Context, cert string, key []byte) (string, error)
+	install(ctx context.Context, cluster, cert string, key []byte) (string, error)
 	sign(ctx context.Context, a *catalog.Authority, request []byte, l ca.Leaf) ([]byte, error)
 	// delegate certifies an authority below the root, and crossSign another root.
 	delegate(ctx context.Context, a *catalog.Authority, request []byte, name string, valid time.Duration) (string, error)
 	crossSign(ctx context.Context, a *catalog.Authority, root []byte) (string, error)
 	// tend does what is due from time to time.
 	tend(ctx context.Context) error
+	// probe tells why the authority cannot sign, and compareRoot why the provider cannot certify with a root.
+	probe(ctx context.Context, a *catalog.Authority) error
+	compareRoot(ctx context.Context, root string) error
 }
 
 // provider is the one that some settings describe. The Keeper has one client of Vault, and the next takes its place.
@@ -68,11 +73,19 @@ func (k *Keeper) configured(c *catalog.AuthorityConfig) (provider, *Settings, er
 	return p, &s, err
 }
 
-// keepsKeys tells whether the next settings are content with the present keys.
-func keepsKeys(a *catalog.Authority, old, next *Settings, force bool) bool {
+// keepsKeys tells whether the next configuration, which has these settings, is content with the present keys.
+func keepsKeys(a *catalog.Authority, config *catalog.AuthorityConfig, next *Settings, primary bool) bool {
+	if a == nil || a.PrivateKey == "" {
+		return false
+	}
+	old, _, err := ParseSettings(a.Config.Provider, a.Config.Config)
 	switch {
+	case err != nil:
+		return false
 	case old.Vault != nil || next.Vault != nil:
-		return old.Vault != nil && next.Vault != nil && old.Vault.SameKeys(next.Vault) && !force
+		return old.Vault != nil && next.Vault != nil && old.Vault.SameKeys(next.Vault) && !config.ForceWithoutCrossSigning
+	case !primary: // the settings of the built-in provider describe a root
+		return true
 	case next.PrivateKey != "":
 		return same(next.PrivateKey, a.PrivateKey) && (next.RootCert == "" || sameRoot(next.RootCert, a.RootCert))
 	}
@@ -92,14 +105,16 @@ func keyBelow(root *catalog.Root) ca.KeyKind {
 // builtIn has its key in the state of the cluster.
 type builtIn struct{ s *Settings }
 
-func (p *builtIn) found(_ context.Context, cluster string) (keys, error) {
+func (p *builtIn) root(_ context.Context, cluster string) (keys, error) {
 	pair, err := makeRoot(p.s, cluster)
 	return keys{root: string(pair.Cert), key: string(pair.Key)}, err
 }
 
+func (*builtIn) complete(_ context.Context, _ string, k keys) (keys, error) { return k, nil }
+
 func (*builtIn) request(_ context.Context, kind ca.KeyKind) (ca.Pair, error) { return ca.Request(kind) }
 
-func (*builtIn) install(_ context.Context, _ string, key []byte) (string, error) {
+func (*builtIn) install(_ context.Context, _, _ string, key []byte) (string, error) {
 	return string(key), nil
 }
 
@@ -132,18 +147,29 @@ func (*builtIn) crossSign(_ context.Context, a *catalog.Authority, root []byte) 
 
 func (*builtIn) tend(context.Context) error { return nil }
 
+func (p *builtIn) probe(ctx context.Context, a *catalog.Authority) error {
+	trial, err := trialOrder(a.ID)
+	if err == nil {
+		_, err = p.sign(ctx, a, trial.Request, trial.Leaf)
+	}
+	return err
+}
+
+func (*builtIn) compareRoot(context.Context, string) error { return nil }
+
 // inVault has its keys in Vault. The key of an authority is the name that Vault gave it.
 type inVault struct {
 	*Settings
 	client *vault.Client
 }
 
-func (p *inVault) found(ctx context.Context, cluster string) (k keys, err error) {
+func (p *inVault) root(ctx context.Context, cluster string) (k keys, err error) {
 	uri := &url.URL{Scheme: "spiffe", Host: TrustDomain(cluster)}
 	k.root, err = p.client.Root(ctx, ca.Root{CommonName: rootName, URI: uri, Valid: p.RootCertTTL, Key: p.kind()})
-	if err != nil {
-		return k, err
-	}
+	return k, err
+}
+
+func (p *inVault) complete(ctx context.Context, cluster string, k keys) (keys, error) {
 	own, err := p.request(ctx, p.kind())
 	if err != nil {
 		return k, err
@@ -151,7 +177,7 @@ func (p *inVault) found(ctx context.Context, cluster string) (k keys, err error)
 	k.intermediate, err = p.delegate(ctx, &catalog.Authority{RootCert: k.root}, own.Cert, intermediateName,
 		p.IntermediateCertTTL)
 	if err == nil {
-		k.key, err = p.install(ctx, k.intermediate, nil)
+		k.key, err = p.install(ctx, cluster, k.intermediate, nil)
 	}
 	return k, err
 }
@@ -161,15 +187,22 @@ func (p *inVault) request(ctx context.Context, kind ca.KeyKind) (ca.Pair, error)
 	return ca.Pair{Cert: []byte(text)}, err
 }
 
-func (p *inVault) install(ctx context.Context, cert string, _ []byte) (string, error) {
-	return p.client.Install(ctx, cert)
+func (p *inVault) install(ctx context.Context, cluster, cert string, _ []byte) (string, error) {
+	trial, err := trialOrder(cluster)
+	if err == nil {
+		trial.Leaf.Valid, err = within(cert, trial.Leaf.Valid)
+	}
+	if err != nil {
+		return "", err
+	}
+	return p.client.Install(ctx, cert, trial)
 }
 
 func (p *inVault) sign(ctx context.Context, a *catalog.Authority, request []byte, l ca.Leaf) (cert []byte, err error) {
 	if l.Valid, err = within(a.IntermediateCert, l.Valid); err != nil {
 		return nil, err
 	}
-	return p.client.Sign(ctx, a.PrivateKey, request, l)
+	return p.client.Sign(ctx, vault.Order{Issuer: a.PrivateKey, Request: request, Leaf: l})
 }
 
 func (p *inVault) delegate(ctx context.Context, a *catalog.Authority, request []byte, name string,
@@ -207,6 +240,34 @@ func (p *inVault) crossSign(ctx context.Context, a *catalog.Authority, root []by
 
 func (p *inVault) tend(ctx context.Context) error { return p.client.Tend(ctx) }
 
+func (p *inVault) probe(ctx context.Context, a *catalog.Authority) error {
+	trial, err := trialOrder(a.ID)
+	if trial.Issuer = a.PrivateKey; err == nil {
+		trial.Leaf.Valid, err = within(a.IntermediateCert, trial.Leaf.Valid)
+	}
+	if err == nil {
+		_, err = p.client.Probe(ctx, trial)
+	}
+	return err
+}
+
+// compareRoot accepts another certificate for the same key, which the next renewal takes over.
+func (p *inVault) compareRoot(ctx context.Context, root string) error {
+	trusted, err := ca.Parse([]byte(root))
+	if err != nil {
+		return err
+	}
+	text, err := p.client.CurrentRoot(ctx)
+	if err != nil {
+		return err
+	}
+	if now, err := ca.Parse([]byte(text)); err != nil ||
+		!bytes.Equal(now.RawSubjectPublicKeyInfo, trusted.RawSubjectPublicKeyInfo) {
+		return errOtherRoot
+	}
+	return nil
+}
+
 // within shortens a life so that it ends before that of the certificate that signs. Vault refuses longer ones.
 func within(signer string, valid time.Duration) (time.Duration, error) {
 	cert, err := ca.Parse([]byte(signer))
@@ -221,7 +282,8 @@ func within(signer string, valid time.Duration) (time.Duration, error) {
 
 // errOtherRoot says that the root in Vault is another one by now.
 var errOtherRoot = errors.New("Vault signs with a different root than the one the cluster trusts: " +
-	"set the CA configuration again, with a new RootPKIPath or with ForceWithoutCrossSigning")
+	"make the trusted root the default issuer at RootPKIPath again, or set the CA configuration again with " +
+	"ForceWithoutCrossSigning")
 
 func signedBy(cert, root string) error {
 	below, err := ca.Parse([]byte(cert))
@@ -233,6 +295,11 @@ func signedBy(cert, root string) error {
 		err = errOtherRoot
 	}
 	return err
+}
+
+// authority signs with the keys.
+func (k *keys) authority(cluster string) *catalog.Authority {
+	return &catalog.Authority{ID: cluster, PrivateKey: k.key, RootCert: k.root, IntermediateCert: k.intermediate}
 }
 
 // above are the certificates that lead from what the keys sign to the root.

@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 )
 
 // configure takes over the configuration of an operator. If it asks for another root, that becomes active.
+// It is also the repair of a CA that cannot sign, so it needs neither a key nor valid stored settings.
 //
 // Services trust all roots, and learn of new ones sooner or later. Until then they trust what the new root signs
 // through the old one, which certifies it. The old root stays until all certificates have ended that it signed.
@@ -20,20 +22,26 @@ func (k *Keeper) configure(ctx context.Context, config catalog.AuthorityConfig) 
 	if !slices.Contains(Providers, config.Provider) {
 		return fmt.Errorf("could not initialize provider: %w", UnknownProvider(config.Provider))
 	}
+	defer signal(k.wake) // Run may be pausing after a failure that this repairs
 	number, err := k.changes.Add(1), errRace
 	for attempt := range 3 {
 		var a *catalog.Authority
-		var old *Settings
-		if a, old, err = k.current(ctx); err != nil {
+		if a, err = k.stored(ctx); err != nil {
 			return err
+		}
+		was := &catalog.AuthorityConfig{}
+		if a != nil {
+			if was = a.Config; was == nil {
+				return errNone // see adopt
+			}
 		}
 		// This client may have given up, and then its request must not overwrite its next one.
 		if attempt > 0 && k.changes.Load() != number {
 			return errRace
 		}
 		next := config
-		next.ClusterID = a.Config.ClusterID
-		if next.Config, err = keepSecrets(config.Config, a.Config.Config); err != nil {
+		next.ClusterID = was.ClusterID
+		if next.Config, err = keepSecrets(config.Config, was.Config); err != nil {
 			return fmt.Errorf("error configuring provider: %w", err)
 		}
 		s, unknown, parseErr := ParseSettings(next.Provider, next.Config)
@@ -47,17 +55,15 @@ func (k *Keeper) configure(ctx context.Context, config catalog.AuthorityConfig) 
 			k.cfg.Log.Warn("authority: ignored unknown settings in the CA configuration", "names",
 				unknown)
 		}
-		if err = k.replace(ctx, a, &next, old, &s); !errors.Is(err, errRace) {
+		if err = k.replace(ctx, a, &next, &s); !errors.Is(err, errRace) {
 			return err
 		}
 	}
 	return err
 }
 
-// replace writes the next configuration, with another root if that one needs it.
-func (k *Keeper) replace(ctx context.Context, a *catalog.Authority, config *catalog.AuthorityConfig,
-	old, s *Settings) error {
-	keeps := keepsKeys(a, old, s, config.ForceWithoutCrossSigning)
+// replace writes the next configuration, with other keys if that one needs them or the present ones cannot sign.
+func (k *Keeper) replace(ctx context.Context, a *catalog.Authority, config *catalog.AuthorityConfig, s *Settings) error {
 	p, err := k.provider(s)
 	if err == nil {
 		err = p.tend(ctx) // it finds a wrong address or token
@@ -65,15 +71,19 @@ func (k *Keeper) replace(ctx context.Context, a *catalog.Authority, config *cata
 	if err != nil {
 		return fmt.Errorf("error configuring provider: %w", err)
 	}
-	if !keeps && k.cfg.Primary == k.cfg.Datacenter {
-		return k.rotate(ctx, a, config, p, s)
-	}
-	if (old.Vault != nil || s.Vault != nil) && !keeps {
+	primary := k.cfg.Primary == k.cfg.Datacenter
+	switch {
+	case keepsKeys(a, config, s, primary) && p.probe(ctx, a) == nil:
+	case !primary:
 		list, active, err := k.primaryRoots(ctx, a)
 		if err != nil {
 			return err
 		}
 		return k.renew(ctx, a, config, p, list, active)
+	case a == nil || a.PrivateKey == "" && activeOf(a.Roots) == nil:
+		return k.foundWith(ctx, *config)
+	default:
+		return k.rotate(ctx, a, config, p, s)
 	}
 	next := *a
 	next.Config, next.Roots = config, slices.Clone(a.Roots)
@@ -90,7 +100,7 @@ func (k *Keeper) replace(ctx context.Context, a *catalog.Authority, config *cata
 // rotate gives the authority the keys of a provider: a new root, or new keys below the present one.
 func (k *Keeper) rotate(ctx context.Context, a *catalog.Authority, config *catalog.AuthorityConfig, p provider,
 	s *Settings) error {
-	own, err := p.found(ctx, config.ClusterID)
+	own, err := p.root(ctx, config.ClusterID)
 	if err != nil {
 		return err
 	}
@@ -102,14 +112,21 @@ func (k *Keeper) rotate(ctx context.Context, a *catalog.Authority, config *catal
 	if active == nil {
 		return errNone
 	}
+	// A failure leaves nothing behind in Vault if it comes before the key.
+	between, err := k.bridge(ctx, a, active, root, config.ForceWithoutCrossSigning)
+	if err != nil {
+		return err
+	}
+	if own, err = p.complete(ctx, config.ClusterID, own); err != nil {
+		return err
+	}
 	// The leader's own renewals pass the stored configuration, and nobody would see their refusal.
 	chosen := config != a.Config && active.ID != root.ID
 	if chosen {
-		if leaf, err = try(ctx, p, own, root); err != nil {
-			return err
-		}
+		leaf, err = try(ctx, p, own, root)
+	} else if config != a.Config {
+		err = p.probe(ctx, own.authority(config.ClusterID))
 	}
-	between, err := k.bridge(ctx, a, active, root, config.ForceWithoutCrossSigning)
 	if err != nil {
 		return err
 	}
@@ -165,9 +182,11 @@ func (k *Keeper) bridge(ctx context.Context, a *catalog.Authority, active, next 
 	}
 	p, _, err := k.configured(a.Config)
 	if err != nil {
-		return nil, err
+		return nil, crossSignError(err)
 	}
-	cross, err := p.crossSign(ctx, a, []byte(next.RootCert))
+	signer := *a
+	signer.RootCert = cmp.Or(a.RootCert, active.RootCert) // an archive of Consul has it only among the roots
+	cross, err := p.crossSign(ctx, &signer, []byte(next.RootCert))
 	if err != nil {
 		return nil, crossSignError(err)
 	}

@@ -16,19 +16,24 @@ import (
 // follow keeps the authority of another datacenter below the primary one: it has the roots from there, and an
 // intermediate certificate for a key of its own.
 func (k *Keeper) follow(ctx context.Context, a *catalog.Authority) error {
-	list, active, refusal := k.primaryRoots(ctx, a)
 	config := k.initial()
 	if a != nil && a.Config != nil {
 		config = a.Config
 	}
 	p, _, err := k.configured(config)
 	if err != nil {
+		k.health.sign = err
 		return err
 	}
-	if k.visit(ctx, p); refusal != nil || a != nil && !due(a, list) { // Vault's token must outlast the primary's trouble
-		return refusal
+	k.check(ctx, a, p) // first, because Vault's token must outlast the primary's trouble
+	list, active, err := k.primaryRoots(ctx, a)
+	switch {
+	case err == nil && (a == nil || due(a, list)):
+		return k.renewed(a, k.renew(ctx, a, config, p, list, active))
+	case a != nil && halfOver(a.IntermediateCert):
+		return k.renewed(a, err)
 	}
-	return k.renew(ctx, a, config, p, list, active)
+	return err
 }
 
 // initial is the configuration of a datacenter that has no authority yet.
@@ -97,7 +102,7 @@ func (k *Keeper) renew(ctx context.Context, a *catalog.Authority, now *catalog.A
 	next.ID, next.Config, next.RootCert = config.ClusterID, &config, root.RootCert
 	next.IntermediateCert, _, _ = strings.Cut(signed.Reply.Certificate, certEnd)
 	next.IntermediateCert += certEnd
-	if next.PrivateKey, err = p.install(ctx, next.IntermediateCert, own.Key); err != nil {
+	if next.PrivateKey, err = p.install(ctx, next.ID, next.IntermediateCert, own.Key); err != nil {
 		return err
 	}
 	root.IntermediateCerts = append([]string{next.IntermediateCert}, root.IntermediateCerts...)

@@ -32,23 +32,20 @@ func (k *Keeper) watchPrimary(ctx context.Context, changed chan<- struct{}) {
 		}
 		a := resp.Answer
 		if a.Index != last.Index || a.Epoch != last.Epoch {
-			select {
-			case changed <- struct{}{}:
-			default: // it is signalled already
-			}
+			signal(changed)
 		}
 		last = a
 	}
 }
 
 // readUnless is read, except that a signal ends the waiting.
-func (k *Keeper) readUnless(ctx context.Context, signal <-chan struct{}, after uint64, wait time.Duration) (
+func (k *Keeper) readUnless(ctx context.Context, wake <-chan struct{}, after uint64, wait time.Duration) (
 	*catalog.Authority, uint64, error) {
 	waiting, cancel := context.WithCancel(ctx)
 	signalled := make(chan bool)
 	go func() {
 		select {
-		case <-signal:
+		case <-wake:
 			cancel()
 			signalled <- true
 		case <-waiting.Done():

@@ -122,6 +122,14 @@ func loginFiles(written map[string]any) []string {
 	return own.AuthMethod.Files()
 }
 
+// CheckLogin tells why a server whose own configuration has these settings would refuse to log in at Vault.
+func (s *Settings) CheckLogin(own map[string]any) error {
+	if s.Vault == nil || s.Vault.AuthMethod == nil {
+		return nil
+	}
+	return s.Vault.AuthMethod.CheckFiles(loginFiles(own))
+}
+
 // fill fills in a struct, and returns the names that it does not have.
 func fill(written map[string]any, to any) (unknown []string, err error) {
 	keys, err := decode.Options{Weak: true, AnySpelling: true, Hooks: []decode.Hook{decode.Durations}}.Into(to, written)

@@ -11,6 +11,7 @@ import (
 
 	"concord/ca"
 	"concord/catalog"
+	"concord/mesh/authority/vault"
 )
 
 // OpenSSL refuses shorter RSA keys by default, and Go's TLS refuses a chain with a longer one.
@@ -22,14 +23,11 @@ func try(ctx context.Context, p provider, own keys, root *catalog.Root) (string,
 	if bits := root.PrivateKeyBits; root.PrivateKeyType == ca.RSA && (bits < minRSA || bits > maxRSA) {
 		return "", fmt.Errorf("%w: its RSA key has %d bits: use one of %d to %d bits", errRoot, bits, minRSA, maxRSA)
 	}
-	request, err := ca.Request(ca.KeyKind{})
+	trial, err := trialOrder(root.ExternalTrustDomain)
 	if err != nil {
 		return "", err
 	}
-	uri := Service{TrustDomain(root.ExternalTrustDomain), "default", "trial", "trial"}.URI()
-	a := &catalog.Authority{PrivateKey: own.key, RootCert: own.root, IntermediateCert: own.intermediate}
-	leaf, err := p.sign(ctx, a, request.Cert, ca.Leaf{URIs: []*url.URL{uri}, Server: true, Client: true,
-		Valid: time.Hour})
+	leaf, err := p.sign(ctx, own.authority(root.ExternalTrustDomain), trial.Request, trial.Leaf)
 	if err != nil {
 		return "", err
 	}
@@ -37,6 +35,14 @@ func try(ctx context.Context, p provider, own keys, root *catalog.Root) (string,
 		return "", fmt.Errorf("%w: services would refuse the certificates that it signs: %w", errRoot, err)
 	}
 	return string(leaf), nil
+}
+
+// trialOrder asks for a leaf whose key nobody keeps.
+func trialOrder(cluster string) (vault.Order, error) {
+	request, err := ca.Request(ca.KeyKind{})
+	uri := Service{TrustDomain(cluster), "default", "trial", "trial"}.URI()
+	return vault.Order{Request: request.Cert,
+		Leaf: ca.Leaf{URIs: []*url.URL{uri}, Server: true, Client: true, Valid: time.Hour}}, err
 }
 
 // tryRotation tells why some services would refuse a leaf of the next root while it replaces the active one.

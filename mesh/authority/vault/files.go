@@ -26,22 +26,32 @@ var given = []string{"/var/run/secrets", "/run/secrets"}
 // of a folder.
 func readSecret(name string, folders, own []string) (string, error) {
 	name = filepath.Clean(name)
-	if slices.Contains(own, name) {
+	folder, inner, err := locate(name, folders, own)
+	if err != nil {
+		return "", err
+	}
+	if folder == "" {
 		return readFile(name)
 	}
-	for _, folder := range folders {
-		inner, err := filepath.Rel(folder, name)
-		if err != nil || !filepath.IsLocal(inner) {
-			continue
-		}
-		root, err := os.OpenRoot(folder)
-		if err != nil {
-			return "", err
-		}
-		defer root.Close()
-		return content(root.OpenFile(inner, look, 0))
+	root, err := os.OpenRoot(folder)
+	if err != nil {
+		return "", err
 	}
-	return "", fmt.Errorf("the file %s is neither below %s nor named in connect.ca_config of this server's own "+
+	defer root.Close()
+	return content(root.OpenFile(inner, look, 0))
+}
+
+// locate finds the folder that allows a file, and the file's name in there. Both are empty if own allows the file.
+func locate(name string, folders, own []string) (folder, inner string, err error) {
+	if slices.Contains(own, name) {
+		return "", "", nil
+	}
+	for _, folder := range folders {
+		if inner, err := filepath.Rel(folder, name); err == nil && filepath.IsLocal(inner) {
+			return folder, inner, nil
+		}
+	}
+	return "", "", fmt.Errorf("the file %s is neither below %s nor named in connect.ca_config of this server's own "+
 		"configuration: move it, or write the AuthMethod there too, on each server", name, strings.Join(folders, " or "))
 }
 

@@ -17,6 +17,10 @@ type login struct {
 	secrets []secret
 }
 
+func (l login) folders() []string {
+	return []string{filepath.Join(given[0], l.folder), filepath.Join(given[1], l.folder)}
+}
+
 // secret is a part of what Vault asks for. It is in the settings by its name, or in a file that they name.
 type secret struct {
 	name, file string
@@ -51,16 +55,29 @@ func (m *AuthMethod) Files() (out []string) {
 	return out
 }
 
+// CheckFiles tells why a server would refuse to read a file for a login. It opens none. own are the files that the
+// server's configuration names.
+func (m *AuthMethod) CheckFiles(own []string) error {
+	way := logins[m.Type]
+	for _, s := range way.secrets {
+		if file := m.text(s.file); file != "" && m.text(s.name) == "" {
+			if _, _, err := locate(filepath.Clean(file), way.folders(), own); err != nil {
+				return fmt.Errorf("Vault auth method %s: %w", m.Type, err)
+			}
+		}
+	}
+	return nil
+}
+
 // body is what a login sends. own are the files that the server's configuration names.
 func (m *AuthMethod) body(own []string) (map[string]any, error) {
 	out := map[string]any{}
 	way := logins[m.Type]
-	folders := []string{filepath.Join(given[0], way.folder), filepath.Join(given[1], way.folder)}
 	for _, s := range way.secrets {
 		value, file := m.text(s.name), cmp.Or(m.text(s.file), s.usual)
 		if value == "" && file != "" {
 			var err error
-			if value, err = readSecret(file, folders, own); err != nil {
+			if value, err = readSecret(file, way.folders(), own); err != nil {
 				return nil, fmt.Errorf("Vault auth method %s: %w", m.Type, err)
 			}
 		}
@@ -205,4 +222,14 @@ func (c *Client) Tend(ctx context.Context) error {
 	err := c.trouble
 	c.trouble = nil
 	return err
+}
+
+// Due is the time until Tend has to renew the token, or the limit if that is shorter.
+func (c *Client) Due(limit time.Duration) time.Duration {
+	c.turn <- struct{}{}
+	defer func() { <-c.turn }()
+	if c.session.renewAt.IsZero() {
+		return limit
+	}
+	return min(time.Until(c.session.renewAt), limit)
 }

@@ -11,15 +11,13 @@ import (
 	"concord/ca"
 )
 
-// role is what the intermediate authority allows in certificates. It has Consul's name.
-const role = "leaf-cert"
-
 // certificate is the data in an answer of the PKI.
 type certificate struct {
 	Data struct {
 		Certificate     string
 		CSR             string
-		ImportedIssuers []string `json:"imported_issuers"`
+		ImportedIssuers []string          `json:"imported_issuers"`
+		Mapping         map[string]string // the key of each issuer
 	}
 }
 
@@ -35,73 +33,114 @@ func (c *Client) Root(ctx context.Context, r ca.Root) (string, error) {
 	if err := c.ensure(ctx, at, r.Valid); err != nil {
 		return "", err
 	}
-	var out certificate
-	err := c.do(ctx, at, http.MethodGet, at.path+"/cert/ca", nil, &out)
-	if status(err) != http.StatusBadRequest && err != nil { // 400: the mount has no certificate yet
+	root, err := c.CurrentRoot(ctx)
+	if root != "" || err != nil {
+		return root, err
+	}
+	if err := c.allow(ctx, at, r.Valid); err != nil {
 		return "", err
 	}
-	if err != nil || strings.TrimSpace(out.Data.Certificate) == "" {
-		if err := c.allow(ctx, at, r.Valid); err != nil {
-			return "", err
-		}
-		kind := r.Key.WithDefaults()
-		err = c.do(ctx, at, http.MethodPost, at.path+"/root/generate/internal", map[string]any{
-			"common_name": r.CommonName, "exclude_cn_from_sans": true, "uri_sans": r.URI.String(), "ttl": seconds(r.Valid),
-			"key_type": kind.Type, "key_bits": kind.Bits}, &out)
-		if err != nil {
-			return "", err
-		}
-	}
-	return out.pem(), nil
+	kind := r.Key.WithDefaults()
+	var out certificate
+	err = c.do(ctx, at, http.MethodPost, at.path+"/root/generate/internal", map[string]any{
+		"common_name": r.CommonName, "exclude_cn_from_sans": true, "uri_sans": r.URI.String(), "ttl": seconds(r.Valid),
+		"key_type": kind.Type, "key_bits": kind.Bits}, &out)
+	return out.pem(), err
 }
 
-// Request makes a key at IntermediatePKIPath and returns a request for its certificate.
+// CurrentRoot is the certificate of the default issuer at RootPKIPath; empty: the mount has none yet.
+func (c *Client) CurrentRoot(ctx context.Context) (string, error) {
+	at := c.cfg.root()
+	var out certificate
+	err := c.do(ctx, at, http.MethodGet, at.path+"/cert/ca", nil, &out)
+	if status(err) == http.StatusBadRequest || err == nil && strings.TrimSpace(out.Data.Certificate) == "" {
+		return "", nil
+	}
+	return out.pem(), err
+}
+
+// request asks for the certificate of a key in Vault.
+type request struct {
+	kind ca.KeyKind
+	pem  string
+}
+
+// Request returns a request for the certificate of a new key at IntermediatePKIPath. Until Install has used that key,
+// it returns the same request, so that retries do not fill the mount with keys.
 func (c *Client) Request(ctx context.Context, name string, kind ca.KeyKind, valid time.Duration) (string, error) {
 	at := c.cfg.intermediate()
 	if err := c.ensure(ctx, at, valid); err != nil {
 		return "", err
 	}
+	// Install deals with a refusal.
+	if err := c.writeRole(ctx, c.attempt, ownRole); err != nil && !refused(err) {
+		return "", err
+	}
 	kind = kind.WithDefaults()
+	if r := c.pending.Load(); r != nil && r.kind == kind {
+		return r.pem, nil
+	}
 	var out certificate
 	err := c.do(ctx, at, http.MethodPost, at.path+"/intermediate/generate/internal", map[string]any{"common_name": name,
 		"exclude_cn_from_sans": true, "key_type": kind.Type, "key_bits": kind.Bits}, &out)
+	if err == nil {
+		c.pending.Store(&request{kind, out.Data.CSR})
+	}
 	return out.Data.CSR, err
 }
 
-// Install gives the certificate of a request to Vault. The result is the name of the authority that can sign now. The
-// others of the mount stay, so that a server can use them until the cluster knows the new one.
-func (c *Client) Install(ctx context.Context, cert string) (issuer string, err error) {
+// Install gives the certificate of a request to Vault, and returns the new issuer. The trial needs no issuer. The
+// mount's other issuers stay, so that a server can use them until the cluster knows the new one.
+func (c *Client) Install(ctx context.Context, cert string, trial Order) (issuer string, err error) {
 	at := c.cfg.intermediate()
+	// Consul signs with the mount's default issuer, which Vault can be set to replace at each import.
+	followed, err := c.followLatest(ctx, false)
+	if err != nil {
+		return "", err
+	}
 	var out certificate
 	err = c.do(ctx, at, http.MethodPost, at.path+"/intermediate/set-signed", map[string]any{"certificate": cert}, &out)
+	if err == nil {
+		c.pending.Store(nil)
+	}
+	if followed {
+		_, undoErr := c.followLatest(context.WithoutCancel(ctx), true)
+		err = errors.Join(err, undoErr)
+	}
 	switch {
 	case err != nil:
 		return "", err
 	case len(out.Data.ImportedIssuers) == 0:
 		return "", errors.New("Vault did not return the ID of the new issuer: Vault 1.11 or later is required")
 	}
-	return out.Data.ImportedIssuers[0], c.do(ctx, at, http.MethodPost, at.path+"/roles/"+role, map[string]any{
-		"allow_any_name": true, "allow_ip_sans": true, "allow_localhost": true, "allowed_uri_sans": "spiffe://*",
-		"enforce_hostnames": false, "require_cn": false, "use_csr_sans": false, "use_csr_common_name": false,
-		"key_type": "any", "no_store": true,
-		"key_usage": []string{"DigitalSignature", "KeyEncipherment"}}, nil)
+	trial.Issuer = out.Data.ImportedIssuers[0]
+	if key, listed := out.Data.Mapping[trial.Issuer]; listed && key == "" {
+		return "", errors.New("the key of the new intermediate certificate was deleted in Vault: try again")
+	}
+	// Without a role the issuer is still as good as the last one, and a retry would only add another.
+	return trial.Issuer, unlessForbidden(c.provideRole(ctx, trial))
 }
 
-// Sign makes a certificate for the key of a request. Only the leaf says what is in it.
-func (c *Client) Sign(ctx context.Context, issuer string, request []byte, l ca.Leaf) ([]byte, error) {
+// followLatest sets default_follows_latest_issuer at the intermediate mount, if that has a default issuer and the
+// policy allows it. It tells whether the setting has changed.
+func (c *Client) followLatest(ctx context.Context, on bool) (changed bool, err error) {
 	at := c.cfg.intermediate()
-	var uris, ips []string
-	for _, u := range l.URIs {
-		uris = append(uris, strings.ReplaceAll(u.String(), ",", "%2C")) // or the name of a node could add a URI
+	var config struct {
+		Data struct {
+			Default string `json:"default"`
+			Follows bool   `json:"default_follows_latest_issuer"`
+		}
 	}
-	for _, ip := range l.IPs {
-		ips = append(ips, ip.String())
+	err = c.attempt(ctx, at, http.MethodGet, at.path+"/config/issuers", nil, &config)
+	if err == nil && config.Data.Default != "" && config.Data.Follows != on {
+		config.Data.Follows = on
+		err = c.attempt(ctx, at, http.MethodPost, at.path+"/config/issuers", config.Data, nil)
+		changed = err == nil
 	}
-	var out certificate
-	err := c.do(ctx, at, http.MethodPost, at.path+"/issuer/"+issuer+"/sign/"+role, map[string]any{
-		"csr": string(request), "common_name": l.CommonName, "exclude_cn_from_sans": true, "ttl": seconds(l.Valid),
-		"alt_names": strings.Join(l.DNS, ","), "uri_sans": strings.Join(uris, ","), "ip_sans": strings.Join(ips, ",")}, &out)
-	return []byte(out.pem()), err
+	if refused(err) {
+		err = nil
+	}
+	return changed, err
 }
 
 // Delegate certifies the key of an authority below the root.
@@ -152,6 +191,15 @@ func (c *Client) allow(ctx context.Context, at mount, longest time.Duration) err
 	if err == nil || status(err) == http.StatusForbidden { // operators may let us write there, and not read
 		err = c.do(ctx, at, http.MethodPost, tune, map[string]any{"max_lease_ttl": seconds(longest)}, nil)
 	}
+	return unlessForbidden(err)
+}
+
+// refused tells that Vault has turned a request down, so that a retry would not help.
+func refused(err error) bool {
+	return status(err)/100 == 4 && status(err) != http.StatusTooManyRequests
+}
+
+func unlessForbidden(err error) error {
 	if status(err) == http.StatusForbidden {
 		return nil
 	}

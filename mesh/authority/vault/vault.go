@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"concord/transport/network"
@@ -22,6 +23,9 @@ type Client struct {
 	cfg   Config
 	files []string // see New
 	http  *http.Client
+
+	role    atomic.Value // string: see Probe
+	pending atomic.Pointer[request]
 
 	turn    chan struct{} // held by the one who uses what follows
 	session session
@@ -91,6 +95,24 @@ func (c *Client) do(ctx context.Context, at mount, method, path string, body, ou
 		}
 	}
 }
+
+// attempt is do for a request that the policy may well refuse. It does not log in again while the token is valid,
+// because each login leaves a token in Vault, and may use up a secret ID.
+func (c *Client) attempt(ctx context.Context, at mount, method, path string, body, out any) error {
+	token, err := c.login(ctx)
+	if err != nil {
+		return err
+	}
+	err = c.send(ctx, token, at.namespace, method, path, body, out)
+	if status(err) != http.StatusForbidden ||
+		c.send(ctx, token, c.cfg.Namespace, http.MethodGet, "auth/token/lookup-self", nil, nil) == nil || !c.forget(token) {
+		return err
+	}
+	return c.do(ctx, at, method, path, body, out)
+}
+
+// sender is do or attempt.
+type sender func(ctx context.Context, at mount, method, path string, body, out any) error
 
 // send sends one request. No error has the token or the body.
 func (c *Client) send(ctx context.Context, token, namespace, method, path string, body, out any) error {
