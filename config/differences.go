@@ -13,6 +13,12 @@ func Differences(args []string) ([]string, error) {
 	return slices.DeleteFunc(warnings, func(w string) bool { return !strings.Contains(w, unlikeConsul) }), err
 }
 
+// CASettings is connect.ca_config of an agent with these arguments.
+func CASettings(args []string) (map[string]any, error) {
+	rt, _, err := fromArguments(args, true)
+	return rt.Agent.Connect.Settings, err
+}
+
 // impliedSwitches are deprecated keys that also turn something on in Consul, even if their file turns it off.
 var impliedSwitches = []struct{ key, turnsOn string }{
 	{"acl_datacenter", "acl.enabled"},

@@ -16,6 +16,7 @@ import (
 	"concord/catalog"
 	"concord/cmd/node/doctor"
 	"concord/internal/tempfile"
+	"concord/mesh/authority"
 	"concord/node/archive"
 )
 
@@ -37,6 +38,7 @@ type agent struct {
 		ConsulRaftElectionTimeout          string
 		LeaveOnTerm, SkipLeaveOnInt        bool
 		ACLsEnabled, ACLTokenReplication   bool
+		ConnectCAConfig                    map[string]any
 	}
 }
 
@@ -48,7 +50,8 @@ type datacenter struct {
 
 	settings   settings
 	survey     *survey.Survey
-	introduced []string // nodes with auto_config
+	ca         *authority.Settings // nil: the mesh CA is not in Vault
+	introduced []string            // nodes with auto_config
 	bytes      int64
 	// save and load are how long it took to get the snapshot, and to read it into a store.
 	save, load time.Duration
@@ -135,7 +138,7 @@ func (d *datacenter) rehearse(ctx context.Context, api API) error {
 			d.introduced = append(d.introduced, t.NodeIdentities[0].NodeName)
 		}
 	}
-	return nil
+	return d.readCA(state)
 }
 
 func (d *datacenter) findings(accepted []string) []doctor.Finding {

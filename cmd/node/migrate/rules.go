@@ -32,6 +32,8 @@ var rules = []rule{
 		func(d *datacenter) string { return list("would need another permission", d.survey.Guarded) },
 		"Give mesh:write to the tokens that register these proxies. Running instances stay, but new ones would not " +
 			"reach the catalog."},
+	{"vault-login", doctor.Problem, refusedLogin,
+		"Write the auth_method into connect.ca_config on each server, and check again with -agent-arg."},
 	{"federation", doctor.Problem, federation,
 		"Concord does not federate with Consul. Between datacenters that run different programs, requests and " +
 			"replication fail: a deleted token or a new intention does not reach the others. Migrate all in one window."},
@@ -54,6 +56,9 @@ var rules = []rule{
 		func(d *datacenter) string { return list("may refuse logins", d.survey.Unbound) },
 		"Add the aud claim of your JWTs to BoundAudiences in Consul, before you migrate. Without it, Consul also admits " +
 			"JWTs that were issued for other applications."},
+	{"vault-role", doctor.Note, sharedRole,
+		"Before you restore the snapshot anywhere, check that the policy allows update on roles/concord-leaf and on " +
+			"issuer/+/sign/concord-leaf below IntermediatePKIPath. The policies in Consul's manual do."},
 	{"check-fields", doctor.Note,
 		func(d *datacenter) string { return list("would lose fields", d.survey.Trimmed) },
 		"The checks keep their status. No server uses these fields: make sure that no program of yours reads them."},

@@ -11,6 +11,7 @@ import (
 type settings struct {
 	known       bool
 	differences []string
+	ca          map[string]any // connect.ca_config
 }
 
 func (s *settings) read(agentArgs []string) (err error) {
@@ -20,7 +21,8 @@ func (s *settings) read(agentArgs []string) (err error) {
 	if s.differences, err = config.Differences(agentArgs); err != nil {
 		return fmt.Errorf("no agent would start with these arguments; give each one of Consul's with -agent-arg: %w", err)
 	}
-	return nil
+	s.ca, err = config.CASettings(agentArgs)
+	return err
 }
 
 func differingSettings(d *datacenter) string {
