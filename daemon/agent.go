@@ -69,7 +69,9 @@ type Agent struct {
 	roots  *authority.Roots
 	leafs  *authority.Leafs
 	keeper *authority.Keeper
-	mesh   *follow.Follower
+	// caTrouble is what the keeper has found when this server last led.
+	caTrouble atomic.Pointer[wire.CATrouble]
+	mesh      *follow.Follower
 	// central is what configuration entries say about local proxies; nil: that is not known yet.
 	proxyConfigs atomic.Pointer[proxyConfigs]
 	// streams are those that tell proxies over gRPC what they have to know.

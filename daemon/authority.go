@@ -34,7 +34,7 @@ func (a *Agent) openAuthority() error {
 			Domains: []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}, Provider: c.Provider, Settings: c.Settings,
 			Leads:   func() bool { return a.runner.Leads() },
 			Token:   asker{a, func(t *Tokens) string { return t.Replication }}.fingerprint,
-			Follows: a.followsPrimary,
+			Follows: a.followsPrimary, Checked: a.noteCATrouble,
 			Changed: a.trustAuthority, Datacenters: a.knownDatacenters, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	if a.keeper != nil && a.cfg.HTTP.Peering {
@@ -44,6 +44,13 @@ func (a *Agent) openAuthority() error {
 			Addresses: a.peerAddresses, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	return nil
+}
+
+// noteCATrouble is authority.Config.Checked.
+func (a *Agent) noteCATrouble(t wire.CATrouble) {
+	if last := a.caTrouble.Swap(&t); last == nil || *last != t {
+		_ = a.runner.Call(a.ctx, func(n *node.Node) { n.SetCATrouble(t) }) // it fails only when the agent stops
+	}
 }
 
 func (a *Agent) stateIsOld() bool {

@@ -123,6 +123,16 @@ func (r *reports) certificates(ctx context.Context, set telemetry.Set) {
 		set("agent.tls.cert.lifetime", "Total validity period of the agent's certificate, in seconds.", whole.Seconds(),
 			node...)
 	}
+	if r.agent.keeper != nil {
+		var t wire.CATrouble
+		if last := r.agent.caTrouble.Load(); last != nil && r.agent.runner.Leads() {
+			t = *last
+		}
+		set("mesh.ca.cannot_sign", "1 at the leader if the mesh CA cannot sign leaf certificates, else 0.",
+			one(t.CannotSign))
+		set("mesh.ca.cannot_renew", "1 at the leader if the mesh CA signs, but cannot renew its intermediate, else 0.",
+			one(t.Reason != "" && !t.CannotSign))
+	}
 	var signing []float64
 	limited := 0
 	for _, c := range r.agent.certificates(ctx) {

@@ -40,6 +40,9 @@ func (s *server) leaderConfiguration() *wire.Reply {
 	if u := s.n.Unconfirmed(); u.Count > 0 {
 		reply.Unconfirmed = &u
 	}
+	if t := s.caTrouble; t.Reason != "" {
+		reply.CATrouble = &t
+	}
 	return reply
 }
 

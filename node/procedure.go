@@ -198,6 +198,10 @@ func (s *server) configuration() *wire.Reply {
 	return reply
 }
 
+// SetCATrouble gives a server the result of its check of the mesh CA. While it leads, it passes that on with the Raft
+// configuration, so that doctor learns of it at any agent.
+func (n *Node) SetCATrouble(t wire.CATrouble) { n.server.caTrouble = t }
+
 // peers are the addresses of the servers, and which one leads. Everyone may know that.
 func (s *server) peers() *wire.Reply {
 	reply := &wire.Reply{Cluster: string(s.n.Cluster())}

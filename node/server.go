@@ -26,7 +26,8 @@ type server struct {
 	lostLeader transport.Addr
 	config     raft.Configuration // as of the last look
 	addressBook
-	trail addressTrail
+	trail     addressTrail
+	caTrouble wire.CATrouble // see SetCATrouble
 
 	log     logwriter.Queue
 	applied uint64

@@ -31,6 +31,14 @@ type raftAnswer struct {
 	Index   uint64 // Consul always says 0
 	// Unconfirmed comes with ?unconfirmed and without ?stale, if there are such members.
 	Unconfirmed *Unconfirmed `json:",omitempty"`
+	// CATrouble comes with ?ca and without ?stale, if the leader's last check of the mesh CA has failed.
+	CATrouble *CATrouble `json:",omitempty"`
+}
+
+// CATrouble is a failure of the mesh CA.
+type CATrouble struct {
+	CannotSign bool   // if false, the CA signs, but cannot renew its intermediate certificate
+	Reason     string // the leader's error
 }
 
 // Unconfirmed has the members that are alive in gossip, but have not responded to the servers for some ten seconds.
@@ -91,6 +99,9 @@ func readRaftConfiguration(q *request) (any, error) {
 	for _, v := range r.Servers {
 		out.Servers = append(out.Servers, raftServer{v.ID, v.Node, v.Address, v.Leader, v.ProtocolVersion, v.Voter,
 			v.LastIndex, q.verificationOf(v.ID, r.Verifications)})
+	}
+	if q.has("ca") {
+		out.CATrouble = (*CATrouble)(r.CATrouble)
 	}
 	if u := r.Unconfirmed; u != nil && q.has("unconfirmed") {
 		out.Unconfirmed = &Unconfirmed{Count: u.Count}

@@ -124,6 +124,7 @@ var parameters = map[string]parameter{
 	"window":      {"10s, 1m or 15m", "the time that the counts cover; default: 1m", 0},
 	"wan":         {"flag", "use the WAN pool", 0},
 
+	"ca":           {"flag", "add why the mesh CA cannot sign or renew; not with stale", 0},
 	"unconfirmed":  {"flag", "add the live members that do not respond to the servers; not with stale", 0},
 	"verification": {"flag", "add what each server has found in its files", 0},
 }

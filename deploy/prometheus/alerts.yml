@@ -98,6 +98,20 @@ groups:
     annotations:
       summary: "The root certificate of the service mesh expires in {{ humanizeDuration $value }}"
       remedy: "Rotate the root: run 'concord connect ca set-config' with a new RootPKIPath, RootCert or PrivateKeyType."
+  - alert: ConcordCACannotSign
+    expr: max by (job) (consul_mesh_ca_cannot_sign) == 1
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "The mesh CA cannot sign, so no service gets or renews a certificate"
+      remedy: "'concord doctor' names the cause. Bring Vault back, or run 'concord connect ca set-config'."
+  - alert: ConcordCACannotRenew
+    expr: max by (job) (consul_mesh_ca_cannot_renew) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The mesh CA cannot renew its intermediate certificate, and stops signing when that expires"
+      remedy: "'concord doctor' names the cause. consul_mesh_active_signing_ca_expiry has the seconds that are left."
   - alert: ConcordUDPLost
     expr: increase(consul_memberlist_probe_tcpOnly[5m]) > 10
     labels: {severity: warning}

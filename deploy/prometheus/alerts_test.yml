@@ -135,6 +135,22 @@ tests:
     exp_samples: [{value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'consul_mesh_ca_cannot_sign{job="concord",instance="a"}', values: '1x10'}
+  - {series: 'consul_mesh_ca_cannot_sign{job="concord",instance="b"}', values: '0x10'}
+  promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordCACannotSign"})
+    eval_time: 6m
+    exp_samples: [{value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'consul_mesh_ca_cannot_renew{job="concord",instance="a"}', values: '1x10'}
+  - {series: 'consul_mesh_ca_cannot_renew{job="concord",instance="b"}', values: '0x10'}
+  promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordCACannotRenew"})
+    eval_time: 6m
+    exp_samples: [{value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'consul_memberlist_probe_tcpOnly{instance="a"}', values: '0+9x10'}
   promql_expr_test:
   - expr: count(ALERTS{alertstate="firing",alertname="ConcordUDPLost"})
@@ -183,6 +199,8 @@ tests:
   - {series: 'consul_agent_tls_cert_expiry{instance="a"}', values: '200000x30'}
   - {series: 'consul_agent_tls_cert_lifetime{instance="a"}', values: '259200x30'}
   - {series: 'consul_mesh_active_root_ca_expiry{instance="a"}', values: '315000000x30'}
+  - {series: 'consul_mesh_ca_cannot_sign{instance="a"}', values: '0x30'}
+  - {series: 'consul_mesh_ca_cannot_renew{instance="a"}', values: '0x30'}
   - {series: 'consul_memberlist_probe_tcpOnly{instance="a"}', values: '7x30'}
   - {series: 'consul_raft_log_entries{instance="a"}', values: '20000x30'}
   - {series: 'consul_raft_fsm_pending{instance="a"}', values: '3x30'}

@@ -71,6 +71,8 @@ var otherTopics = map[string]string{
 
 	"-dev, whose remedies dev_test.go follows": "server-in-memory in-memory",
 
+	"the mesh CA, whose remedies mesh/authority/repair_test.go follows": "ca-cannot-sign ca-cannot-renew",
+
 	"the proxies": "proxy-rejects",
 	"the history": "history-short history-pattern history-off",
 }

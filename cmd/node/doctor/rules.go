@@ -250,6 +250,8 @@ var rules = []rule{
 		"With secure, a client agent renews its own, and logs why that fails. Without secure, rotate it: create a new " +
 			"one with 'PROGRAM tls cert create', replace the files, and run 'PROGRAM reload'. If " +
 			"that fails because the old one has expired, send the agent SIGHUP."},
+	cannotSignRule,
+	cannotRenewRule,
 	{"root-ends", Warning, "The root certificate of the mesh CA expires within 90 days.", first(endingRoot), nil,
 		"Rotate the root: run 'PROGRAM connect ca set-config' with a new RootPKIPath, RootCert or PrivateKeyType. " +
 			"Services keep working during the rotation."},

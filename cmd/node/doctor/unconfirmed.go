@@ -27,18 +27,23 @@ var lostAddressRule = rule{"address-lost", Warning,
 	}), nil,
 	"At that agent, " + local.LostAddressRemedy + "."}
 
-// readUnconfirmed asks the leader. Errors are left to the other reads, which need the same permission and route.
-func readUnconfirmed(ctx context.Context, api API) endpoint.Unconfirmed {
-	var answer struct{ Unconfirmed endpoint.Unconfirmed }
-	_ = get(ctx, api, configuration, url.Values{"unconfirmed": {""}}, &answer)
-	return answer.Unconfirmed
+// leaderFindings are what only the leader knows.
+type leaderFindings struct {
+	Unconfirmed endpoint.Unconfirmed
+	CATrouble   endpoint.CATrouble
+}
+
+// askLeader leaves errors to the other reads, which need the same permission and route.
+func askLeader(ctx context.Context, api API) (found leaderFindings) {
+	_ = get(ctx, api, configuration, url.Values{"unconfirmed": {""}, "ca": {""}}, &found)
+	return found
 }
 
 // unconfirmedMembers takes one view of each datacenter.
 func unconfirmedMembers(c *cluster) (out []string) {
 	told := map[string]bool{}
 	for _, v := range c.views {
-		u, dc := &v.unconfirmed, v.self.Config.Datacenter
+		u, dc := &v.ofLeader.Unconfirmed, v.self.Config.Datacenter
 		if told[dc] || u.Count == 0 {
 			continue
 		}

@@ -64,7 +64,7 @@ type view struct {
 	upgrade endpoint.Upgrade
 	// These four stay empty at an agent of an earlier release.
 	dnsToken     string // why it finds no service
-	unconfirmed  endpoint.Unconfirmed
+	ofLeader     leaderFindings
 	handshakes   []endpoint.Handshake
 	clientLimits []entry.RequestLimit
 	// ahead is how far the agent's clock is ahead of the one here, to within the time that the answer took.
@@ -174,7 +174,7 @@ func look(ctx context.Context, address string, api API) *view {
 	}
 	all.Go(func() { v.upgrade = readUpgrade(ctx, api, url.Values{}) })
 	if v.leader != "" {
-		all.Go(func() { v.unconfirmed = readUnconfirmed(ctx, api) })
+		all.Go(func() { v.ofLeader = askLeader(ctx, api) })
 	}
 	if v.servesACLs() {
 		all.Go(func() { v.dnsToken = readDNSToken(ctx, api) })
