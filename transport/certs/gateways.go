@@ -18,14 +18,29 @@ var fitName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]*(\.[A-Za-z0-9_-]+)*$
 // FitsGateways tells whether the name of a node can be part of one in TLS.
 func FitsGateways(node string) bool { return fitName.MatchString(node) }
 
-// AtGateways is the name by which mesh gateways know a server. No certificate needs to have it.
+// AtGateways is the name by which Concord's mesh gateways know a server. No certificate needs to have it. It ignores the
+// domain, because a gateway must forward only names that the servers of all releases take for gateway traffic.
 func AtGateways(node, datacenter string) string {
 	return strings.ToLower(node) + ".server." + datacenter + ".consul"
 }
 
-// throughGateway tells whether a peer has asked for such a name. Gateways pass no others on to the server port.
+// AtConsulGateways turns a result of AtGateways into the name by which a gateway at Consul's agent knows that server.
+func (s *Store) AtConsulGateways(name, datacenter string) string {
+	node, server := strings.TrimSuffix(name, AtGateways("", datacenter)), s.now.Load().serverName(datacenter)
+	if node != AnyServer {
+		server = node + "." + server
+	}
+	return strings.ToLower(server)
+}
+
+// ThroughGateway tells whether a peer that asks for a name comes through a gateway, and so needs a server's certificate.
+// Consul's name for any server is not among these, because all agents of this datacenter ask for it in TLS.
+func (s *Store) ThroughGateway(name string) bool { return s.now.Load().cfg.throughGateway(name) }
+
 func (cfg *Config) throughGateway(name string) bool {
-	return strings.HasSuffix(strings.ToLower(name), AtGateways("", cfg.Datacenter))
+	return slices.ContainsFunc([]string{"consul", strings.Trim(cfg.Domain, ".")}, func(domain string) bool {
+		return strings.HasSuffix(strings.ToLower(name), strings.ToLower(".server."+cfg.Datacenter+"."+domain))
+	})
 }
 
 var errGateway = errors.New("only servers may connect through a gateway, for RPC and WAN gossip")

@@ -48,6 +48,9 @@ func (s *Store) Identify(class transport.Class, peer tls.ConnectionState) (who t
 	if !now.rpc.VerifyServerHostname || who.Client {
 		return who, nil
 	}
+	if now.cfg.throughGateway(peer.ServerName) { // even if its certificate also names this datacenter
+		return transport.Identity{Client: true, Remote: true}, nil
+	}
 	name := now.demandedName("", peer)
 	err = verify(peer, now.rpc.roots, name)
 	if who.Client = err != nil; who.Client && class == transport.Raft {

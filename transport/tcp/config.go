@@ -110,7 +110,8 @@ type DescriptorPool = descriptors.Pool
 // Detours lead to the peers of other datacenters through gateways. A gateway passes a connection on by the name that it
 // asks for in TLS (SNI), and cannot read it.
 type Detours interface {
-	// To returns the way to an address in another datacenter. It is asked for each new connection.
+	// To returns the way to an address in another datacenter. It is asked for each new connection. The transport never
+	// dials that address, so it may be a label.
 	To(ctx context.Context, datacenter string, addr transport.Addr) (Detour, error)
 	// Silent hears that a gateway took no connection, or did not answer in time.
 	Silent(gateway string)

@@ -25,6 +25,12 @@ type Detour struct {
 	Name     string
 }
 
+// gatewayNames is an Encryption that knows the names of servers at gateways. certs.Store explains the methods.
+type gatewayNames interface {
+	AtConsulGateways(name, datacenter string) string
+	ThroughGateway(name string) bool
+}
+
 var (
 	errNoGateway    = errors.New("no gateway is known")
 	errPlainGateway = errors.New("gateways only forward TLS, and verify_outgoing is disabled")
@@ -38,7 +44,7 @@ func (p *peer) connectAround(version byte) (*conn, error) {
 		err = errNoGateway
 	}
 	for _, gateway := range way.Gateways {
-		c, failure := p.connectAt(gateway, way.Name, version)
+		c, failure := p.connectThrough(gateway, way.Name, version)
 		if failure == nil {
 			c.gateway, c.name = gateway, way.Name
 			return c, nil
@@ -61,6 +67,28 @@ func (p *peer) connectAround(version byte) (*conn, error) {
 	return nil, err
 }
 
+// connectThrough asks one gateway for the peer. Nothing tells whether a gateway runs at Consul's agent, but all close a
+// connection for a name that they do not know. Consul's name is then tried in TLS. The hello keeps the first name.
+func (p *peer) connectThrough(gateway, name string, version byte) (*conn, error) {
+	c, err := p.connectAt(gateway, name, name, version)
+	names, ok := p.t.cfg.TLS.(gatewayNames)
+	if ok && errors.Is(err, errTLS) && !timedOut(err) && !refusesCertificate(err) {
+		if other := names.AtConsulGateways(name, p.key.dc); other != name {
+			return p.connectAt(gateway, other, name, version)
+		}
+	}
+	return c, err
+}
+
+// identify tells who has sent a hello. A gateway's name there counts like one in TLS, which may have to be the name that
+// the agents of this datacenter ask for too.
+func (t *Transport) identify(h *hello, peer tls.ConnectionState) (transport.Identity, error) {
+	if names, ok := t.cfg.TLS.(gatewayNames); ok && names.ThroughGateway(string(h.to)) {
+		peer.ServerName = string(h.to)
+	}
+	return t.cfg.TLS.Identify(h.class, peer)
+}
+
 // watch closes a connection if its gateway hangs, so that the next one takes another gateway. The machine of such a
 // gateway goes on to acknowledge data, and many messages have no answer anyway. So while the connection is used and
 // brings nothing, a second one has to show that the way is open.
@@ -79,7 +107,7 @@ func (p *peer) watch(ctx context.Context, c *conn) {
 			continue
 		}
 		tried = sent
-		second, err := p.connectAt(c.gateway, c.name, versionOf(p.key.class))
+		second, err := p.connectThrough(c.gateway, c.name, versionOf(p.key.class))
 		if err == nil {
 			p.t.goodbye(second, every)
 			p.t.drop(second)

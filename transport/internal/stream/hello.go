@@ -247,10 +247,8 @@ func introduce(c net.Conn, h hello, own transport.Credentials, timeout time.Dura
 }
 
 // receive hears which node dialled, and makes it prove that it is of this cluster. names are the addresses under which
-// this side may be dialled; none: any. allowed is an error if the peer may not open a connection of a class; nil: it
-// may.
-func receive(c net.Conn, names []transport.Addr, own transport.Credentials, allowed func(transport.Class) error) (hello,
-	error) {
+// this side may be dialled; none: any. allowed is an error if the peer may not open the connection; nil: it may.
+func receive(c net.Conn, names []transport.Addr, own transport.Credentials, allowed func(*hello) error) (hello, error) {
 	h, err := readHello(c)
 	refuse := func(verdict byte, why error) error {
 		_, err := c.Write(newAnswer(h.version, verdict, 0))
@@ -266,7 +264,7 @@ func receive(c net.Conn, names []transport.Addr, own transport.Credentials, allo
 		return h, refuse(otherAddress, fmt.Errorf("it wants to reach %q, which is not this agent", h.to))
 	}
 	if allowed != nil {
-		if err := allowed(h.class); errors.Is(err, errHello) {
+		if err := allowed(&h); errors.Is(err, errHello) {
 			return h, err
 		} else if errors.Is(err, errPlain) {
 			return h, refuse(needsTLS, err)

@@ -150,7 +150,7 @@ func (p *peer) open(frames [][]byte) *conn {
 	if len(frames) > 0 && time.Now().Before(p.shareTo) && p.share(frames) {
 		return nil
 	}
-	if !p.t.dialable(p.key.addr) || time.Now().Before(p.retryAt) || p.spared() {
+	if !p.detoured() && !p.t.dialable(p.key.addr) || time.Now().Before(p.retryAt) || p.spared() {
 		p.tell(transport.Unreachable, frames...)
 		return nil
 	}
@@ -203,14 +203,17 @@ var errEnded = errors.New("this transport is closed")
 // connect opens a connection and introduces this side, in a version of the protocol or an older one. The error is
 // errEnded if the transport is closed.
 func (p *peer) connect(version byte) (*conn, error) {
-	if p.key.dc != "" && p.t.cfg.Detours != nil {
+	if p.detoured() {
 		return p.connectAround(version)
 	}
-	return p.connectAt(string(p.key.addr), "", version)
+	return p.connectAt(string(p.key.addr), "", "", version)
 }
 
-// connectAt dials the peer itself, or a gateway that knows the peer by a name.
-func (p *peer) connectAt(address, name string, version byte) (*conn, error) {
+// detoured tells whether the peer is behind gateways. Its address is then never dialled, and may be any label.
+func (p *peer) detoured() bool { return p.key.dc != "" && p.t.cfg.Detours != nil }
+
+// connectAt dials the peer itself, or a gateway. sni is what the gateway knows the peer by, and name is for the hello.
+func (p *peer) connectAt(address, sni, name string, version byte) (*conn, error) {
 	p.t.count.dials.Add(1)
 	ctx, cancel := context.WithTimeout(p.t.ctx, p.t.cfg.DialTimeout)
 	defer cancel()
@@ -224,13 +227,13 @@ func (p *peer) connectAt(address, name string, version byte) (*conn, error) {
 	}
 	p.t.tune(nc, unsentMessages)
 	h := hello{version: version, class: p.key.class, from: p.t.cfg.Advertise, to: cmp.Or(transport.Addr(name), p.key.addr)}
-	if err = p.t.encrypt(c, p.key.dc, name); err == nil {
+	if err = p.t.encrypt(c, p.key.dc, sni); err == nil {
 		err = introduce(c, h, p.t.credentials(), p.t.cfg.HelloTimeout)
 	}
 	if err != nil {
 		p.t.drop(c)
 		if older, ok := inCommon(version, err); ok {
-			return p.connectAt(address, name, older)
+			return p.connectAt(address, sni, name, older)
 		}
 		if errors.Is(err, errTLS) {
 			p.t.cfg.TLS.Doubt()

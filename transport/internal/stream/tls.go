@@ -87,16 +87,14 @@ func (t *Transport) meet(c *conn) (hello, error) {
 	if !required {
 		return receive(raw, t.cfg.Names, t.credentials(), t.carries)
 	}
-	_, err = receive(raw, nil, transport.Credentials{}, func(class transport.Class) error {
-		return cmp.Or(t.carries(class), errPlain)
-	})
+	_, err = receive(raw, nil, transport.Credentials{}, func(h *hello) error { return cmp.Or(t.carries(h), errPlain) })
 	return hello{}, errors.Join(errPlain, err) // whatever it said
 }
 
 // carries is an error for a class that has no connections here.
-func (t *Transport) carries(class transport.Class) error {
-	if class.Datagram() && !t.cfg.Endpoint {
-		return fmt.Errorf("%w: class %d", errHello, class)
+func (t *Transport) carries(h *hello) error {
+	if h.class.Datagram() && !t.cfg.Endpoint {
+		return fmt.Errorf("%w: class %d", errHello, h.class)
 	}
 	return nil
 }
@@ -115,11 +113,11 @@ func (t *Transport) meetSecurely(c *conn, raw net.Conn, cfg *tls.Config) (hello,
 	if t.cfg.TLS.IsNewcomer(peer) {
 		return hello{guest: true}, nil
 	}
-	h, err := receive(c, t.cfg.Names, t.credentials(), func(class transport.Class) (err error) {
-		if err := t.carries(class); err != nil {
+	h, err := receive(c, t.cfg.Names, t.credentials(), func(h *hello) (err error) {
+		if err := t.carries(h); err != nil {
 			return err
 		}
-		c.sender, err = t.cfg.TLS.Identify(class, peer)
+		c.sender, err = t.identify(h, peer)
 		return err
 	})
 	h.guest = t.cfg.TLS.IsGuest(peer)
