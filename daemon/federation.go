@@ -34,7 +34,7 @@ var errNoDirectJoin = errors.New("WAN join is disabled when wan federation via m
 func (a *Agent) throughGateways(rpc *tcp.Config) {
 	cfg := federation.Config{Node: a.cfg.Node.Name, Datacenter: a.cfg.Node.Datacenter, Primary: a.cfg.Connect.Primary,
 		Addr: a.wanAddr(), Members: a.poolMembers, Log: a.log}
-	a.ways = federation.NewWays(cfg)
+	a.ways, a.cfg.Node.Gateways = federation.NewWays(cfg), true
 	rpc.Detours, rpc.Names = a.ways, append(rpc.Names, cfg.Names()...)
 }
 

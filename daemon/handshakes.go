@@ -86,33 +86,36 @@ func (a *Agent) failingHandshakes(ctx context.Context) ([]endpoint.Handshake, er
 	if err != nil {
 		return nil, err
 	}
-	note := func(addr transport.Addr, why error) {
-		open, left := a.sockets.server.Lasting(addr)
-		failing = append(failing, endpoint.Handshake{Server: string(addr), Error: printable(why), Open: open,
+	note := func(p partner, why error) {
+		open, left := a.sockets.server.Lasting(p.addr)
+		if p.datacenter != "" && a.cfg.Federation.Enabled { // connections at that address are with a host of this datacenter
+			open, left = false, 0
+		}
+		failing = append(failing, endpoint.Handshake{Server: string(p.addr), Error: printable(why), Open: open,
 			SecondsLeft: int64((left + time.Second - 1) / time.Second)})
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakePatience)
 	defer cancel()
 	type result struct {
-		addr transport.Addr
+		with partner
 		err  error
 	}
 	results := make(chan result, len(partners))
 	for _, p := range partners {
-		go func() { results <- result{p.addr, a.shakeHands(ctx, p)} }()
+		go func() { results <- result{p, a.shakeHands(ctx, p)} }()
 	}
 	for range partners {
 		select {
 		case r := <-results:
 			if r.err != nil {
-				note(r.addr, r.err)
+				note(r.with, r.err)
 			}
 		case <-ctx.Done():
 		}
 	}
 	if len(failing) == 0 {
 		if err := a.refusedByCallers(len(partners) == 0); err != nil {
-			note("", err)
+			note(partner{}, err)
 		}
 	}
 	slices.SortFunc(failing, func(a, b endpoint.Handshake) int { return strings.Compare(a.Server, b.Server) })

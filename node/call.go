@@ -159,7 +159,7 @@ func (n *Node) onPeerLost(ev transport.Event) {
 func (n *Node) askOthersThan(events []swim.Event) {
 	for _, ev := range events {
 		if s, ok := serverAt(ev.Member); ok && ev.Type == swim.EventFailed {
-			n.calls.OnServerFailed(s.Addr)
+			n.calls.OnServerFailed(n.cfg.remoteAddr(s.Addr, ev.Member.Tags[tagDatacenter]))
 		}
 	}
 }

@@ -126,7 +126,7 @@ func (h callHost) Distance(name string) time.Duration { return h.n.distance(name
 func (h callHost) Resync(datacenter string, server transport.Addr) {
 	n := h.n
 	for _, s := range n.federation.remote[datacenter].servers {
-		if s.Addr == server && n.roster.reports.due(n.now, "resync "+s.Name) {
+		if n.cfg.remoteAddr(s.Addr, datacenter) == server && n.roster.reports.due(n.now, "resync "+s.Name) {
 			n.wan.Resync(n.now, s.Name)
 		}
 	}

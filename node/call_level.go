@@ -62,7 +62,7 @@ func (n *Node) nameAt(addr transport.Addr) string {
 			return s.Name
 		}
 	}
-	for _, s := range routesTo(n.WANMembers()) {
+	for _, s := range n.cfg.remoteRoutes(n.WANMembers()) {
 		if s.Addr == addr {
 			return s.Name
 		}

@@ -35,6 +35,8 @@ type Config struct {
 	AddressWAN string
 	// RPCAddr is the advertised server RPC address. A client agent has a label instead.
 	RPCAddr transport.Addr
+	// Gateways tells that this server reaches other datacenters through mesh gateways, so their addresses may overlap.
+	Gateways bool
 
 	// AllowedLAN and AllowedWAN are the networks that members of each pool may be in; empty: any.
 	AllowedLAN, AllowedWAN []netip.Prefix

@@ -310,7 +310,7 @@ func (n *Node) gossipChanged(p *pool) {
 		n.logBlocker(false)
 	}
 	if p == n.wan {
-		n.routes.update(p, routesTo(n.federation.routable()))
+		n.routes.update(p, n.cfg.remoteRoutes(n.federation.routable()))
 		n.server.led.Primary.OnGossip()
 	}
 	n.flood.join(n.now, n.leave.phase != staying)

@@ -9,6 +9,7 @@ import (
 
 	"concord/node/route"
 	"concord/swim"
+	"concord/transport"
 	"concord/wire"
 )
 
@@ -20,6 +21,30 @@ func routesTo(members []swim.Member) (out []route.Server) {
 		}
 	}
 	return out
+}
+
+// remoteAddr names a server of a datacenter to the forwarder and the transport. Behind gateways it is a label, because
+// servers of several datacenters may have one address. So nothing that is keyed by it can confuse them.
+func (c *Config) remoteAddr(addr transport.Addr, datacenter string) transport.Addr {
+	if !c.Gateways || datacenter == c.Datacenter {
+		return addr
+	}
+	return addr + "@" + transport.Addr(datacenter)
+}
+
+// AddrInLabel is the address in the label of a server behind gateways. It returns any other address unchanged.
+func AddrInLabel(label transport.Addr) transport.Addr {
+	addr, _, _ := strings.Cut(string(label), "@")
+	return transport.Addr(addr)
+}
+
+// remoteRoutes is routesTo with the addresses of remoteAddr.
+func (c *Config) remoteRoutes(members []swim.Member) []route.Server {
+	all := routesTo(members)
+	for i, s := range all {
+		all[i].Addr = c.remoteAddr(s.Addr, s.Datacenter)
+	}
+	return all
 }
 
 // routeIn is the way to a server of a datacenter; "": of this one.

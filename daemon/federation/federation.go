@@ -1,9 +1,10 @@
 // Package federation leads all that a server says to other datacenters through their mesh gateways
 // (https://developer.hashicorp.com/consul/docs/east-west/mesh-gateway/enable).
 //
-// It stands between the node and its transports, so the node goes on to name servers by their addresses. Calls and the
-// gossip of the WAN pool, datagrams too, travel over TLS to the server port. Each server names the gateways of its
-// datacenter in a tag. So they spread with gossip, and finding them needs neither a leader nor a token.
+// It stands between the node and its transports. The node names a server by its address in gossip, and by address and
+// datacenter in calls. Calls and the gossip of the WAN pool, datagrams too, travel over TLS to the server port. Each
+// server names the gateways of its datacenter in a tag. So they spread with gossip, and finding them needs neither a
+// leader nor a token.
 package federation
 
 import (
@@ -139,7 +140,7 @@ func (w *Ways) To(ctx context.Context, datacenter string, addr transport.Addr) (
 	if err != nil {
 		return tcp.Detour{}, err
 	}
-	s, ok := w.find(members, datacenter, addr)
+	s, ok := w.find(members, datacenter, node.AddrInLabel(addr))
 	if !ok {
 		return tcp.Detour{}, fmt.Errorf("the WAN pool has no server at %s", addr)
 	}

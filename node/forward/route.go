@@ -127,9 +127,10 @@ func hopsLeft(req *wire.Request) bool {
 	return req.Hops < maxHops
 }
 
-// fromServer reports whether another server of this datacenter has sent a call to this one.
+// fromServer reports whether another server of this datacenter has sent a call to this one. One of another datacenter
+// may claim the same address, and only its certificate tells them apart.
 func (f *Forwarder) fromServer(c *Call) bool {
-	return f.isServer() && c.Origin.Peer != "" && f.host.Server.IsServer(c.Origin.Peer)
+	return f.isServer() && c.Origin.Peer != "" && !c.Origin.Remote && f.host.Server.IsServer(c.Origin.Peer)
 }
 
 // hold keeps a call until there is a leader, as Consul does for rpc_hold_timeout. If that time is over, the call fails.

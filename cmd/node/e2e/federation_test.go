@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -22,17 +23,26 @@ type gated struct {
 	servers []*testcluster.Agent
 }
 
+const gatedKey = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
+
 // newGated prepares servers that have certificates, a gossip key, and no address of a server elsewhere.
 func newGated(t *testing.T, ca *authority, name string, size int, config map[string]any) *gated {
+	return newGatedAt(t, ca, name, "127.0.0.1", size, config)
+}
+
+// newGatedAt is newGated at any loopback address.
+func newGatedAt(t *testing.T, ca *authority, name, host string, size int, config map[string]any) *gated {
 	g, join := &gated{t: t, name: name}, []string{}
 	for n := range size {
-		p := testcluster.NewAgent(t, fmt.Sprint("Server-", n), map[string]any{"server": true, "bootstrap_expect": size,
-			"datacenter": name, "primary_datacenter": "dc1", "encrypt": "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=",
+		ports := testcluster.FreePorts(t)
+		ports.WAN = testcluster.FreePort(t)
+		p := testcluster.NewAgentAt(t, fmt.Sprint("Server-", n), host, ports, map[string]any{"server": true,
+			"bootstrap_expect": size, "datacenter": name, "primary_datacenter": "dc1", "encrypt": gatedKey,
 			"connect": map[string]any{"enable_mesh_gateway_wan_federation": true}, "primary_gateways_interval": "500ms",
 			"gossip_wan": map[string]any{"preset": "fast"}})
 		p.Args = append(p.Args, "-grpc-port", strconv.Itoa(testcluster.FreePort(t)))
 		write(t, p, "ca.pem", ca.cert())
-		ca.certify(p, "server", "-dc", name)
+		ca.certify(p, "server", "-dc", name, "-additional-dnsname", fmt.Sprint("server.", name, ".", cmp.Or(config["domain"], "consul")))
 		testcluster.AddConfigFile(p, "gated.json", config)
 		g.servers, join = append(g.servers, p), append(join, p.LANAddr())
 	}
