@@ -78,7 +78,7 @@ var extensions = map[string]func(*builder, *extension) error{
 	"builtin/lua":                 (*builder).runLua,
 	entry.ExtAuthzExtension:       (*builder).askOutside,
 	entry.ExtProcExtension:        (*builder).processOutside,
-	"builtin/wasm":                (*builder).runWasm,
+	wasmExtension:                 (*builder).runWasm,
 	overrideExtension:             (*builder).override,
 	"builtin/otel-access-logging": (*builder).logToCollector,
 	// It is for those who call the service.
@@ -138,7 +138,7 @@ func (b *builder) insert(x *extension, request *hcm.HttpFilter, connection *list
 		}
 		return false, nil
 	})
-	if errors.Is(err, errNoListener) && connection == nil && b.meetsTCP(x) {
+	if errors.Is(err, errNoListener) && connection == nil && b.forOtherProtocol(x, true) {
 		return nil
 	}
 	return err

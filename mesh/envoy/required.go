@@ -90,22 +90,31 @@ func (b *builder) idle(x *extension) bool {
 	return true
 }
 
-// meetsTCP tells whether a script for the requests of all proxies has come to one that has only connections. A listener
-// with requests that the script did not reach is no such case.
-func (b *builder) meetsTCP(x *extension) bool {
-	if !x.global || x.decides() {
+// forOtherProtocol tells whether a script for requests has come to a proxy that has only connections, or the reverse. A
+// listener of the script's protocol that the script did not reach is no such case.
+func (b *builder) forOtherProtocol(x *extension, forRequests bool) bool {
+	if !b.expectsAnyProtocol(x) || x.decides() {
 		return false
 	}
+	fits := func(c *listener.FilterChain) bool { return hasRequests(c) == forRequests }
 	some := false
 	for _, m := range b.out[TypeURL(&listener.Listener{})] {
 		if b.origins[idOf(m)].role == exposedRole || !b.carries(m, b.directionsFor(x)) {
 			continue
 		}
-		if some = true; slices.ContainsFunc(chainsOf(m.(*listener.Listener)), hasRequests) {
+		if some = true; slices.ContainsFunc(chainsOf(m.(*listener.Listener)), fits) {
 			return false
 		}
 	}
 	return some
+}
+
+// expectsAnyProtocol tells whether the author of an extension cannot know the protocols that it meets: it is for all
+// services, or for upstreams that come and go, or it selects upstreams by its Protocol. Otherwise the wrong protocol is
+// a mistake, which must not let callers pass unchecked.
+func (b *builder) expectsAnyProtocol(x *extension) bool {
+	return x.global || b.Registration.Kind == catalog.KindProxy && b.directionsFor(x) == outward &&
+		(b.Registration.Config.Mode == "transparent" || x.Name == wasmExtension)
 }
 
 func hasRequests(c *listener.FilterChain) bool {

@@ -77,3 +77,55 @@ func TestIngressGatewayStaysClosedWithoutItsAuthorization(t *testing.T) {
 	require.Len(t, problems, 1)
 	require.Empty(t, listenersOf(got))
 }
+
+func TestPluginsAreForTheirProtocol(t *testing.T) {
+	t.Parallel()
+	const http, tcp = "http-upstream-client", "tcp-upstream-client"
+	local := map[string]any{"Local": map[string]any{"Filename": "/waf.wasm"}}
+	unreachable := map[string]any{"Remote": map[string]any{"SHA256": "d05d", "HttpURI": map[string]any{
+		"Service": map[string]any{"Name": "files"}, "URI": "https://files/waf.wasm"}}}
+	both, out := []string{"api", publicListener}, []string{"api"}
+	for name, c := range map[string]struct {
+		state, protocol, direction string
+		code                       map[string]any
+		global                     bool
+		open                       []string
+	}{
+		"for TCP, at HTTP":                    {http, "tcp", "inbound", local, true, both},
+		"for HTTP, at TCP":                    {tcp, "http", "inbound", local, true, both},
+		"for TCP, at HTTP, without its code":  {http, "tcp", "inbound", unreachable, true, both},
+		"for HTTP, at TCP, without its code":  {tcp, "http", "inbound", unreachable, true, both},
+		"for upstreams that the proxy lacks":  {http, "tcp", "outbound", local, false, both},
+		"for HTTP, at HTTP, without its code": {http, "http", "inbound", unreachable, true, out},
+		"for TCP, at TCP, without its code":   {tcp, "tcp", "inbound", unreachable, true, out},
+		"without a protocol, at HTTP":         {http, "", "inbound", local, true, out},
+		"for an unknown protocol":             {http, "udp", "inbound", local, true, out},
+		"the service's own, for HTTP, at TCP": {tcp, "http", "inbound", local, false, out},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := load(t, "testdata/states/"+c.state+".json")
+			extended("builtin/wasm", map[string]any{"Protocol": c.protocol, "ListenerType": c.direction,
+				"PluginConfig": map[string]any{"VmConfig": map[string]any{"Code": c.code}}})(p)
+			if p.Registration.Config.EnvoyExtensions[0]["Required"] = true; c.global {
+				p.Registration.GlobalExtensions = []int{0}
+			}
+			got, problems := Build(p)
+			require.Equal(t, c.open, listenersOf(got))
+			require.Equal(t, len(c.open) < len(both), len(problems) > 0, problems)
+		})
+	}
+}
+
+// A transparent proxy loses its last HTTP upstream when that service leaves the mesh.
+func TestOutboundScriptOutlivesTheHTTPUpstreams(t *testing.T) {
+	t.Parallel()
+	p := load(t, "testdata/states/tcp-upstream-client.json")
+	p.Registration.Config.Mode = "transparent"
+	want, _ := Build(p)
+	extended("builtin/lua", map[string]any{"Listener": "outbound", "Script": "x"})(p)
+	p.Registration.Config.EnvoyExtensions[0]["Required"] = true
+	got, problems := Build(p)
+	require.Empty(t, problems)
+	require.Equal(t, listenersOf(want), listenersOf(got))
+}

@@ -16,6 +16,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
+const wasmExtension = "builtin/wasm"
+
 // plugin is a program in WebAssembly.
 type plugin struct {
 	Name, RootID, Configuration string
@@ -66,6 +68,10 @@ func (b *builder) runWasm(x *extension) error {
 	if err := b.arguments(x, &a); err != nil {
 		return err
 	}
+	protocol := strings.ToLower(a.Protocol)
+	if !b.strict && (protocol == "http" || protocol == "tcp") && b.forOtherProtocol(x, protocol == "http") {
+		return nil // so this proxy needs no way to the code
+	}
 	p, vm := &a.PluginConfig, &a.PluginConfig.VMConfig
 	//lint:ignore SA1019 Consul sends FailOpen, which old Envoys know, too
 	c := &wasm.PluginConfig{Name: p.Name, RootId: p.RootID, Configuration: b.text(p.Configuration), FailOpen: !x.Required}
@@ -99,7 +105,7 @@ func (b *builder) runWasm(x *extension) error {
 	}
 	var request *hcm.HttpFilter
 	var connection *listener.Filter
-	switch strings.ToLower(a.Protocol) {
+	switch protocol {
 	case "http":
 		request = b.filter("envoy.filters.http.wasm", &httpwasm.Wasm{Config: c})
 	case "tcp", "":
