@@ -198,10 +198,10 @@ func (b *builder) reachable(p *state.Proxy) {
 	from := b.read("", &catalog.IntentionsQuery{Source: own})
 	intentions := derive(from, "access", func(list []*catalog.Intention) []*catalog.Intention { return list })
 	outside := b.outside()
-	for _, name := range slices.Concat(b.inMesh(), b.behindGateways(), b.routed(), slices.Sorted(maps.Keys(outside))) {
+	add := func(name string) {
 		key := catalog.LocalUpstream(name)
-		if strings.EqualFold(name, own) || named[key] || !MayCall(intentions, name, p.Access.DefaultAllow) {
-			continue
+		if strings.EqualFold(name, own) || named[key] {
+			return
 		}
 		u := rest
 		u.DestinationName, u.CentrallyConfigured = name, true
@@ -209,6 +209,16 @@ func (b *builder) reachable(p *state.Proxy) {
 		up := b.upstream(p, u)
 		up.Destination = outside[name]
 		p.Upstreams = append(p.Upstreams, up)
+	}
+	for _, name := range slices.Concat(b.inMesh(), b.behindGateways(), b.routed(), slices.Sorted(maps.Keys(outside))) {
+		if MayCall(intentions, name, p.Access.DefaultAllow) {
+			add(name)
+		}
+	}
+	for _, name := range p.Consulted() { // a required extension without its upstream would close the listeners
+		if p.UpstreamOf(name) == nil {
+			add(name)
+		}
 	}
 }
 

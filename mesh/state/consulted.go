@@ -1,21 +1,34 @@
 package state
 
 import (
+	"cmp"
+
 	"concord/catalog"
+	"concord/catalog/entry"
 	"concord/internal/spelling"
 )
 
-// Consulted are the services that extensions of an API gateway call about its requests. A sidecar has such services
-// among the upstreams of its registration, but a gateway has no such list.
+// Consulted are the services that the extensions of a proxy call, or fetch their code from. They are upstreams of an
+// API gateway and of a transparent sidecar, with or without instances. Other sidecars name them in their registration.
 func (p *Proxy) Consulted() (names []string) {
-	if p.Registration.Kind != catalog.KindAPIGateway {
+	r := &p.Registration
+	sidecar := r.Kind == catalog.KindProxy && r.Config.Mode == "transparent"
+	if !sidecar && r.Kind != catalog.KindAPIGateway {
 		return nil
 	}
-	for _, x := range p.Registration.Config.EnvoyExtensions {
+	for _, x := range r.Config.EnvoyExtensions {
 		arguments := below(x, "arguments")
-		for _, server := range []string{"grpcservice", "httpservice"} {
-			name, _ := below(arguments, "config", server, "target", "service", "name").(string)
-			if name != "" && below(arguments, "proxytype") == catalog.KindAPIGateway {
+		if kind, _ := below(arguments, "proxytype").(string); cmp.Or(kind, catalog.KindProxy) != r.Kind {
+			continue
+		}
+		// A sidecar skips an optional processor that it cannot reach. With a cluster for it, requests would fail instead.
+		if sidecar && below(x, "name") == entry.ExtProcExtension && below(x, "required") != true {
+			continue
+		}
+		for _, server := range []any{below(arguments, "config", "grpcservice", "target"),
+			below(arguments, "config", "httpservice", "target"),
+			below(arguments, "pluginconfig", "vmconfig", "code", "remote", "httpuri")} {
+			if name, _ := below(server, "service", "name").(string); name != "" {
 				names = append(names, name)
 			}
 		}
