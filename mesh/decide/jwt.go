@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/go-jose/go-jose/v4"
 
@@ -22,6 +23,19 @@ func Places(p *entry.JWTProvider) []*entry.JWTLocation {
 	}
 	return []*entry.JWTLocation{{Header: &entry.JWTLocationHeader{Name: "Authorization", ValuePrefix: "Bearer "}},
 		{QueryParam: &entry.JWTLocationName{Name: "access_token"}}}
+}
+
+// KeysTimeout is how long a proxy waits for the server with a provider's keys.
+func KeysTimeout(r *entry.RemoteJWKS) time.Duration {
+	return cmp.Or(max(0, time.Duration(r.RequestTimeoutMs)*time.Millisecond), 5*time.Second)
+}
+
+// KeysAge is how long a proxy uses a provider's keys before it fetches them again. r is nil for local keys.
+func KeysAge(r *entry.RemoteJWKS) time.Duration {
+	if r != nil && r.CacheDuration > 0 {
+		return r.CacheDuration
+	}
+	return 10 * time.Minute
 }
 
 // InlineCA is the authority that an entry has in itself.

@@ -183,6 +183,9 @@ func (b *builder) keysOf(p *entry.JWTProvider) {
 	}
 	c.ClusterDiscoveryType = &cluster.Cluster_Type{Type: cluster.Cluster_DiscoveryType(kind)}
 	c.DnsLookupFamily = b.families(cluster.Cluster_V4_PREFERRED) // many machines have no way out with IPv6
+	if !known && at.Hostname() == "localhost" {
+		tryEachAddress(c)
+	}
 	c.ConnectTimeout = durationpb.New(cmp.Or(max(0, how.ConnectTimeout), usualTimeout))
 	if secure {
 		c.TransportSocket, err = b.toServer(at.Hostname(), how.TLSCertificates)
@@ -207,6 +210,8 @@ func (b *builder) toServer(host string, t *entry.JWKSTLSCertificates) (*core.Tra
 		return nil, err
 	}
 	return b.socket(&tls.UpstreamTlsContext{Sni: host, CommonTlsContext: &tls.CommonTlsContext{
+		// As a client, Envoy stops at TLS 1.2 by default.
+		TlsParams:             &tls.TlsParameters{TlsMaximumProtocolVersion: tls.TlsParameters_TLSv1_3},
 		ValidationContextType: &tls.CommonTlsContext_ValidationContext{ValidationContext: trust}}}), nil
 }
 

@@ -80,7 +80,7 @@ func (b *builder) reachServer(s *server, local string, grpc bool) (string, error
 	}
 	c := b.fixedCluster(local, address(host, int(n)), "")
 	if !isIP(host) {
-		c.ClusterDiscoveryType = &cluster.Cluster_Type{Type: cluster.Cluster_STRICT_DNS}
+		tryEachAddress(c)
 	}
 	b.add(c)
 	return b.speakingGRPC(local, grpc), nil

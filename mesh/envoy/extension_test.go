@@ -43,7 +43,10 @@ func init() {
 			public: `{"failure_mode_allow":true,"http_service":{"server_uri":{"cluster":"local_ext_authz","timeout":"1s",` +
 				`"uri":"local_ext_authz"}},"metadata_context_namespaces":["consul"],"stat_prefix":"response","status_on_error":` +
 				`{"code":"ServiceUnavailable"},"transport_api_version":"V3"}`,
-			"Cluster local_ext_authz": `"type":"STRICT_DNS"`}},
+			"Cluster local_ext_authz": `"type":"LOGICAL_DNS"`}},
+		{"a server on either loopback address", "http-upstream-client", extended("builtin/ext-proc",
+			map[string]any{"ProxyType": "connect-proxy", "Config": map[string]any{"GrpcService": beside}}),
+			map[string]string{"Cluster local_ext_proc": `"dns_lookup_family":"ALL"`}},
 		{"a server that decides about connections", "tcp-upstream-client", extended("builtin/ext-authz",
 			map[string]any{"Config": map[string]any{"GrpcService": beside}}), map[string]string{
 			public: `"filters":[{"name":"envoy.filters.network.ext_authz","typed_config":{"failure_mode_allow":true,` +

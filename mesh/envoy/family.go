@@ -36,3 +36,10 @@ func (b *builder) families(usual cluster.Cluster_DnsLookupFamily) cluster.Cluste
 	}
 	return usual
 }
+
+// tryEachAddress has a cluster try the addresses of its host's name in turn, in both families, as Go's dialer does. A
+// server at localhost may listen on only one of them. STRICT_DNS would share the requests among all.
+func tryEachAddress(c *cluster.Cluster) {
+	c.ClusterDiscoveryType = &cluster.Cluster_Type{Type: cluster.Cluster_LOGICAL_DNS}
+	c.DnsLookupFamily = cluster.Cluster_ALL
+}

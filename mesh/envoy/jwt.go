@@ -254,13 +254,10 @@ func (b *builder) provider(p *entry.JWTProvider, at ...*entry.JWTLocation) *jwt.
 }
 
 func remoteKeys(provider string, r *entry.RemoteJWKS) *jwt.RemoteJwks {
-	timeout := cmp.Or(time.Duration(max(0, r.RequestTimeoutMs))*time.Millisecond, time.Second)
 	out := &jwt.RemoteJwks{AsyncFetch: &jwt.JwksAsyncFetch{FastListener: r.FetchAsynchronously},
-		HttpUri: &core.HttpUri{Uri: r.URI, Timeout: durationpb.New(timeout),
+		CacheDuration: durationpb.New(decide.KeysAge(r)),
+		HttpUri: &core.HttpUri{Uri: r.URI, Timeout: durationpb.New(decide.KeysTimeout(r)),
 			HttpUpstreamType: &core.HttpUri_Cluster{Cluster: keysCluster(provider)}}}
-	if r.CacheDuration > 0 {
-		out.CacheDuration = durationpb.New(r.CacheDuration)
-	}
 	if r.RetryPolicy != nil {
 		out.RetryPolicy = &core.RetryPolicy{NumRetries: wrapperspb.UInt32(uint32(max(0, r.RetryPolicy.NumRetries)))}
 		if pause := r.RetryPolicy.RetryPolicyBackOff; pause != nil {

@@ -19,14 +19,44 @@ import (
 	"concord/mesh/decide"
 )
 
+// keysFetch is one attempt to read a provider's keys, which all requests that need it share.
+type keysFetch struct {
+	done chan struct{} // closed once the other fields are set
+	keys []jose.JSONWebKey
+	err  error
+}
+
+// keysWithin returns the keys if the last fetch is younger than an age, and otherwise a fetch to wait for. That fetch
+// runs in the background, and outlives the request.
+func (p *provider) keysWithin(ctx context.Context, age time.Duration) ([]jose.JSONWebKey, *keysFetch) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.fetched) < age {
+		return p.keys, nil
+	}
+	if p.running == nil {
+		f := &keysFetch{done: make(chan struct{})}
+		p.running = f
+		go func() {
+			defer close(f.done)
+			f.err = p.fetch(context.WithoutCancel(ctx))
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			f.keys, p.fetched, p.running = p.keys, time.Now(), nil
+		}()
+	}
+	return nil, p.running
+}
+
 // fetch reads the keys of the provider. If that fails, the present ones go on to count.
 func (p *provider) fetch(ctx context.Context) error {
-	p.fetched = time.Now()
 	text, err := p.source(ctx)
 	if err == nil {
 		var keys []jose.JSONWebKey
 		if keys, err = decide.Keys(text); err == nil {
+			p.mu.Lock()
 			p.keys = keys
+			p.mu.Unlock()
 		}
 	}
 	if err != nil {
@@ -45,8 +75,7 @@ func (p *provider) source(ctx context.Context) ([]byte, error) {
 	case k.Local != nil:
 		return base64.StdEncoding.DecodeString(k.Local.JWKS)
 	}
-	timeout := cmp.Or(time.Duration(k.Remote.RequestTimeoutMs)*time.Millisecond, keysTimeout)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout) // others may wait for the keys, too
+	ctx, cancel := context.WithTimeout(ctx, decide.KeysTimeout(k.Remote))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, k.Remote.URI, nil)
 	if err != nil {

@@ -20,12 +20,9 @@ import (
 )
 
 const (
-	// keysAge is how long the keys of a provider count before the proxy fetches them again.
-	keysAge = 10 * time.Minute
 	// keysPause is the least time between two fetches, however many unknown keys the tokens name.
-	keysPause   = 10 * time.Second
-	keysTimeout = 5 * time.Second
-	maxKeys     = 1 << 20 // bytes
+	keysPause = 10 * time.Second
+	maxKeys   = 1 << 20 // bytes
 )
 
 // signatures are the algorithms that keys of providers may have.
@@ -35,9 +32,10 @@ var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, j
 // provider checks the tokens of a jwt-provider entry.
 type provider struct {
 	*entry.JWTProvider
-	mu      sync.Mutex // held while the keys are fetched, so that requests wait for one answer
+	mu      sync.Mutex
 	keys    []jose.JSONWebKey
-	fetched time.Time
+	fetched time.Time  // when the last fetch returned, also without keys
+	running *keysFetch // nil: no fetch is under way
 }
 
 // providers keeps those that have not changed, with their keys.
@@ -65,20 +63,31 @@ func authenticate(all map[string]*provider, r *http.Request, wanted []*entry.JWT
 		}
 	}
 	for _, w := range wanted {
-		var why error
-		for _, s := range w.Providers {
-			p := all[s.Name]
-			if p == nil {
-				why = fmt.Errorf("the proxy knows no jwt-provider %q: write that entry, or let the proxy's token read it", s.Name)
-			} else if why = p.check(r, out, s.VerifyClaims); why == nil {
-				break
+		if len(w.Providers) > 1 {
+			// One provider's outage must not delay the tokens of another, so the first round waits for no fetch.
+			impatient, cancel := context.WithCancel(r.Context())
+			if cancel(); checkAny(all, r.WithContext(impatient), out, w) == nil {
+				continue
 			}
 		}
-		if why != nil {
+		if why := checkAny(all, r, out, w); why != nil {
 			return nil, why
 		}
 	}
 	return out, nil
+}
+
+// checkAny tells why none of the providers of a requirement accepts the tokens of a request.
+func checkAny(all map[string]*provider, r, out *http.Request, w *entry.JWTRequirement) (why error) {
+	for _, s := range w.Providers {
+		p := all[s.Name]
+		if p == nil {
+			why = fmt.Errorf("the proxy knows no jwt-provider %q: write that entry, or let the proxy's token read it", s.Name)
+		} else if why = p.check(r, out, s.VerifyClaims); why == nil {
+			break
+		}
+	}
+	return why
 }
 
 // check looks for valid tokens with the claims. A request may have several. Then all of them have to be good, because
@@ -109,7 +118,10 @@ func (p *provider) checkOne(ctx context.Context, text string, claims []*entry.JW
 	if err != nil {
 		return err
 	}
-	var usual jwt.Claims
+	var usual, unverified jwt.Claims
+	if p.Issuer != "" && token.UnsafeClaimsWithoutVerification(&unverified) == nil && unverified.Issuer != p.Issuer {
+		return jwt.ErrInvalidIssuer // no fetch could help
+	}
 	var all map[string]any
 	if err := p.verify(ctx, token, &usual, &all); err != nil {
 		return err
@@ -218,29 +230,36 @@ func (p *provider) hide(out *http.Request) {
 
 // verify checks the signature of a token, and reads its claims. If no key fits, the provider may have others by now.
 func (p *provider) verify(ctx context.Context, t *jwt.JSONWebToken, claims ...any) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	age := keysAge
+	var remote *entry.RemoteJWKS
 	if k := p.JSONWebKeySet; k != nil && k.Remote != nil {
-		age = cmp.Or(k.Remote.CacheDuration, age)
+		remote = k.Remote
+	} else {
+		ctx = context.WithoutCancel(ctx) // local keys are worth the wait in any round
 	}
-	if time.Since(p.fetched) >= age {
-		p.fetch(ctx)
-	}
-	err := p.try(t, claims)
-	if err != nil && time.Since(p.fetched) >= keysPause {
-		if failed := p.fetch(ctx); failed != nil {
-			return failed
+	keys, fetch := p.keysWithin(ctx, decide.KeysAge(remote))
+	if fetch == nil {
+		if trySignature(t, keys, claims) == nil {
+			return nil
 		}
-		err = p.try(t, claims)
+		if keys, fetch = p.keysWithin(ctx, keysPause); fetch == nil {
+			return trySignature(t, keys, claims) // a fetch may have returned meanwhile
+		}
 	}
-	return err
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-fetch.done:
+	}
+	if err := trySignature(t, fetch.keys, claims); err != nil {
+		return cmp.Or(fetch.err, err)
+	}
+	return nil
 }
 
-func (p *provider) try(t *jwt.JSONWebToken, claims []any) error {
+func trySignature(t *jwt.JSONWebToken, keys []jose.JSONWebKey, claims []any) error {
 	id, algorithm := t.Headers[0].KeyID, t.Headers[0].Algorithm
-	for i := range p.keys {
-		k := &p.keys[i]
+	for i := range keys {
+		k := &keys[i]
 		mayFit := (id == "" || k.KeyID == "" || k.KeyID == id) && (k.Algorithm == "" || k.Algorithm == algorithm)
 		if mayFit && t.Claims(k.Key, claims...) == nil {
 			return nil
