@@ -39,6 +39,8 @@ type agent struct {
 		LeaveOnTerm, SkipLeaveOnInt        bool
 		ACLsEnabled, ACLTokenReplication   bool
 		ConnectCAConfig                    map[string]any
+		DefaultIntentionPolicy             string
+		ACLResolverSettings                struct{ ACLDefaultPolicy string }
 	}
 }
 
@@ -51,6 +53,7 @@ type datacenter struct {
 	settings   settings
 	survey     *survey.Survey
 	ca         *authority.Settings // nil: the mesh CA is not in Vault
+	traffic    archive.Faults      // records with which calls may stop
 	introduced []string            // nodes with auto_config
 	bytes      int64
 	// save and load are how long it took to get the snapshot, and to read it into a store.
@@ -106,6 +109,15 @@ func (d *datacenter) meet(api API) error {
 
 func (d *datacenter) name() string { return d.agents[0].Config.Datacenter }
 
+// defaultAllow tells whether calls that no intention concerns are allowed.
+func (d *datacenter) defaultAllow() bool {
+	c := &d.best().DebugConfig
+	if c.DefaultIntentionPolicy != "" {
+		return c.DefaultIntentionPolicy == "allow"
+	}
+	return !c.ACLsEnabled || c.ACLResolverSettings.ACLDefaultPolicy != "deny"
+}
+
 // rehearse does with a snapshot what the migration does, up to the point where servers would get it.
 func (d *datacenter) rehearse(ctx context.Context, api API) error {
 	f, err := tempfile.Create("", "snapshot-*.tmp") // it has secrets
@@ -129,6 +141,9 @@ func (d *datacenter) rehearse(ctx context.Context, api API) error {
 	}
 	defer state.Close()
 	d.load, d.survey = time.Since(begun)-d.save, survey.Of(state)
+	if d.traffic, err = survey.Traffic(state, d.defaultAllow()); err != nil {
+		return err
+	}
 	tokens, err := state.Read(&catalog.TokensQuery{})
 	if err != nil {
 		return err

@@ -48,6 +48,10 @@ var rules = []rule{
 			"skip_leave_on_interrupt, and restart the servers one by one."},
 	{"settings-differ", doctor.Problem, differingSettings,
 		"Change them as each line says, on all agents that have them."},
+	// This is a note, because a snapshot does not show which calls are made, and programs go on at the exit code 0.
+	{"traffic-may-stop", doctor.Note, func(d *datacenter) string { return list("may stop traffic", d.traffic) },
+		"Concord treats them differently than Consul. Decide about each line before you migrate, although the exit " +
+			"code does not depend on them."},
 	{"settings-unchecked", doctor.Note, unreadSettings,
 		"Give each argument of 'consul agent' with -agent-arg, as in -agent-arg=-config-dir=/etc/consul.d."},
 	{"servers-unchecked", doctor.Note, uncheckedServers,
