@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
 
 	"concord/mesh/state"
 )
@@ -128,4 +129,26 @@ func TestOutboundScriptOutlivesTheHTTPUpstreams(t *testing.T) {
 	got, problems := Build(p)
 	require.Empty(t, problems)
 	require.Equal(t, listenersOf(want), listenersOf(got))
+}
+
+// An Envoy that has started without the file server fetches the code only if its listener changes.
+func TestFirstFileServerChangesTheListener(t *testing.T) {
+	t.Parallel()
+	for _, implicit := range []bool{true, false} {
+		p := load(t, "testdata/states/http-upstream-client.json")
+		extended("builtin/wasm", map[string]any{"Protocol": "http", "PluginConfig": map[string]any{"VmConfig": map[string]any{
+			"Code": map[string]any{"Remote": map[string]any{"SHA256": "d05d", "HttpURI": map[string]any{
+				"Service": map[string]any{"Name": "api"}, "URI": "https://api/waf.wasm"}}}}}})(p)
+		u := p.Upstreams[0]
+		u.CentrallyConfigured = implicit
+		with := func(instances []state.Endpoint) proto.Message {
+			u.Endpoints = map[string][]state.Endpoint{startTarget(u.Chain): instances}
+			got, problems := Build(p)
+			require.Empty(t, problems)
+			return got[TypeURL(patchable["listener"])][strings.TrimPrefix(public, "Listener ")]
+		}
+		served := with([]state.Endpoint{{Address: "10.0.0.1", Port: 80}})
+		require.Equal(t, !implicit, proto.Equal(served, with([]state.Endpoint{})))
+		require.True(t, proto.Equal(served, with(nil)), "unknown instances are not absent")
+	}
 }

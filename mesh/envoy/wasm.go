@@ -14,6 +14,8 @@ import (
 	wasm "github.com/envoyproxy/go-control-plane/envoy/extensions/wasm/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"concord/mesh/state"
 )
 
 const wasmExtension = "builtin/wasm"
@@ -95,9 +97,15 @@ func (b *builder) runWasm(x *extension) error {
 		if err != nil {
 			return err
 		}
+		retry := from.RetryPolicy.policy()
+		if vacant(b.serverUpstream(to.Service.Name)) {
+			// Retries would only delay the listener. And Envoy fetches again only for a changed filter, so an Envoy
+			// without the code needs this one to change when the first instance comes.
+			retry = &core.RetryPolicy{NumRetries: wrapperspb.UInt32(0)}
+		}
 		v.Code = &core.AsyncDataSource{Specifier: &core.AsyncDataSource_Remote{Remote: &core.RemoteDataSource{
 			HttpUri: &core.HttpUri{Uri: from.HTTPURI.URI, HttpUpstreamType: &core.HttpUri_Cluster{Cluster: name},
-				Timeout: to.within()}, Sha256: from.SHA256, RetryPolicy: from.RetryPolicy.policy()}}}
+				Timeout: to.within()}, Sha256: from.SHA256, RetryPolicy: retry}}}
 	} else if vm.Code.Local.Filename == "" {
 		return errors.New("it has no code: PluginConfig.VmConfig.Code needs Local.Filename or Remote.HttpURI.URI")
 	} else {
@@ -114,6 +122,16 @@ func (b *builder) runWasm(x *extension) error {
 		return errors.New("there is no protocol " + a.Protocol)
 	}
 	return b.insert(x, request, connection, "envoy.filters.network.tcp_proxy")
+}
+
+// vacant tells whether an upstream that the registration does not name is known to have no instance.
+func vacant(u *state.Upstream) bool {
+	for id := range u.Chain.Targets {
+		if list := u.Endpoints[id]; list == nil || len(list) > 0 {
+			return false
+		}
+	}
+	return u.CentrallyConfigured
 }
 
 // text is one that an extension of Envoy gets as it is.
