@@ -1161,7 +1161,7 @@
   section: The service mesh
   subject: a `Required` extension that fits no listener of its direction
   consul: is skipped
-  concord: fails, unless that direction has no listener, or it is a Lua or HTTP Wasm script of `proxy-defaults` that meets TCP
+  concord: fails, unless that direction has no listener, or it is a Lua script or Wasm plugin for [another protocol](guides/mesh.md#routing-and-traffic-splitting), in `proxy-defaults` or for upstreams
   reason: traffic would pass unchecked
 
 - id: destination-port
@@ -1314,6 +1314,20 @@
   consul: decrypted, and routed there
   concord: passed through, and routed by the peer's proxies, without `RequestHeaders` and `ResponseHeaders`
   reason: only the services should read them
+
+- id: jwks-trust
+  section: The service mesh
+  subject: a `jwt-provider` with an HTTPS URI, and without `TrustedCA`
+  consul: Envoy accepts any certificate
+  concord: the certificate must be below one of the system's CAs, and for the URI's host; `migrate check` names the entry
+  reason: whoever can pose as that server could issue tokens
+
+- id: jwks-timeout
+  section: The service mesh
+  subject: a `jwt-provider` without `RequestTimeoutMs`; with one below 1000
+  consul: no timeout
+  concord: 5 s; that timeout
+  reason: a new listener waits for the keys, and with it a new deny
 
 - id: jwks-sni
   section: The service mesh
