@@ -65,10 +65,7 @@ func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd, signals chan 
 	close(signals)
 	received := <-signals
 	if lost == nil && received == os.Interrupt && cmd.Command.Foreground {
-		// SIGTERM would break off the cleanup that Ctrl-C has begun.
-		cleanup, cancel := context.WithTimeout(running, killPatience)
-		defer cancel()
-		lost = l.lock.Watch(cleanup)
+		lost = l.awaitCleanup(cmd)
 	}
 	switch {
 	case lost != nil:
@@ -85,6 +82,21 @@ func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd, signals chan 
 	}
 	wg.Wait()
 	return result, lost
+}
+
+// awaitCleanup delays SIGTERM, which would break off the cleanup that Ctrl-C has begun. It waits for all processes,
+// because a wrapper such as flock exits before its child. The loss of the lock ends the wait at once.
+func (l *locker) awaitCleanup(cmd *watchdog.Cmd) (lost error) {
+	cleanup, cancel := context.WithTimeout(context.Background(), killPatience)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		defer cancel()
+		cmd.Await(cleanup)
+	})
+	lost = l.lock.Watch(cleanup)
+	cancel()
+	wg.Wait()
+	return lost
 }
 
 func (l *locker) command() *watchdog.Cmd {

@@ -37,6 +37,12 @@ const tidyWork = `trap 'trap - TERM; sleep 0.5 && echo 1 >cleaned; exit' INT TER
 sh -c 'echo 1 >ready; exec flock -s gate true' & wait
 `
 
+// hangupWork has the trap that the manual advises for a closed terminal.
+const hangupWork = `cleanup() { echo 1 >cleaned; }
+trap 'trap "" INT TERM HUP; cleanup; exit 1' INT TERM HUP
+sh -c 'echo 1 >ready; exec flock -s gate true' & wait
+`
+
 // lockJob is one run of `lock` in the table.
 type lockJob struct {
 	t                *testing.T
@@ -177,6 +183,7 @@ func (j *lockJob) start(e *lockEvent) {
 	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "job"), []byte(job), 0o600))
 	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "work"), []byte(lockedWork), 0o600))
 	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "tidy"), []byte(tidyWork), 0o600))
+	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "hangup"), []byte(hangupWork), 0o600))
 	var err error
 	j.gate, err = os.Create(filepath.Join(j.dir, "gate"))
 	require.NoError(j.t, err)

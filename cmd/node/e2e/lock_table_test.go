@@ -40,6 +40,7 @@ func lockEvents() []lockEvent {
 	const plain, script, pipeline = "sh job", "bash -c 'sh job; exit $?'", "sh job | cat"
 	const prompt = "stty -echo </dev/tty; echo 1 >asked; head -n1 </dev/tty >answer"
 	const cleanup = ". ./tidy"
+	const wrapped = "flock wrapper sh tidy"
 	const nested = `"$LOCK" lock "inner$PWD" ". ./tidy"`
 	const likeSu = `setsid -w sh -c "echo 1 >ready; flock -s gate true"`
 	do := func(steps ...lockStep) []lockStep { return steps }
@@ -69,6 +70,12 @@ func lockEvents() []lockEvent {
 	remove := holding(func(j *lockJob) { j.agent.Must(http.MethodDelete, j.key(".lock"), nil) })
 	answer := holding(func(j *lockJob) { j.number("asked"); j.press("42\n"); require.Equal(j.t, 42, j.number("answer")) })
 	killShell := holding(func(j *lockJob) { require.NoError(j.t, syscall.Kill(j.number("work.pid"), syscall.SIGKILL)) })
+	shellExited := holding(func(j *lockJob) { j.awaitState(j.number("work.pid"), "Z") })
+	noticedLoss := holding(func(j *lockJob) {
+		j.awaitState(j.number("lock.pid"), "Z")
+		require.Contains(j.t, j.read("out"), "Lock lost, killing child")
+	})
+	hangUp := func(j *lockJob) { j.terminal.Close() }
 	const ok = lockFinishes
 	return []lockEvent{ // the slow ones first
 		{name: "SIGKILL", steps: do(send(syscall.SIGKILL)), waiter: 137, holder: 137},
@@ -99,8 +106,15 @@ func lockEvents() []lockEvent {
 		{name: "Ctrl-Z in a pipeline", typed: pipeline, steps: do(ctrlZ, stopped, fg), waiter: ok, holder: ok},
 		{name: "Ctrl-C", typed: plain, steps: do(ctrlC), waiter: 1},
 		{name: "Ctrl-C with a cleanup", typed: plain, also: cleanup, steps: do(written("ready"), ctrlC, written("cleaned")), waiter: 1},
+		{name: "Ctrl-C with a child's cleanup", typed: plain, also: wrapped, steps: do(written("ready"), ctrlC, written("cleaned")), waiter: 1},
+		{name: "Ctrl-C at a nested lock", typed: plain, also: `"$LOCK" lock "inner$PWD" ` + wrapped,
+			steps: do(written("ready"), ctrlC, written("cleaned")), waiter: 1},
+		{name: "Ctrl-C and a deleted key", typed: plain, also: "echo 1 >ready", steps: do(written("ready"), ctrlC, shellExited, remove, noticedLoss),
+			abrupt: true, waiter: 1, holder: 1},
 		{name: "Ctrl-C in a script", typed: script, steps: do(ctrlC), waiter: 1},
-		{name: "closed terminal", typed: plain, steps: do(func(j *lockJob) { j.terminal.Close() }), waiter: lockVanishes, holder: lockVanishes},
+		{name: "closed terminal", typed: plain, steps: do(hangUp), waiter: lockVanishes, holder: lockVanishes},
+		{name: "closed terminal with a cleanup", typed: plain, also: ". ./hangup", steps: do(written("ready"), hangUp, written("cleaned")),
+			waiter: lockVanishes, holder: lockVanishes},
 		{name: "prompt in a script", typed: script, also: prompt, steps: do(answer, ctrlC), waiter: 1},
 		{name: "prompt in the background", typed: "sh job & wait $!; fg", also: prompt, steps: do(answer, send(syscall.SIGTERM)),
 			waiter: lockVanishes},

@@ -9,12 +9,14 @@
 package watchdog
 
 import (
+	"context"
 	"time"
 
+	"concord/internal/sleep"
 	"concord/internal/subprocess"
 )
 
-// pollInterval is the time between two checks whether terminated processes have exited.
+// pollInterval is the time between two checks whether the processes have exited.
 const pollInterval = 50 * time.Millisecond
 
 // Cmd is a command with everything that it starts.
@@ -29,6 +31,12 @@ type Cmd struct {
 	Unwatched func(error)
 
 	family family
+}
+
+// Await returns when all processes of the command have exited, or ctx ends. It must not run beside End.
+func (c *Cmd) Await(ctx context.Context) {
+	for c.family.alive() && sleep.For(ctx, pollInterval) {
+	}
 }
 
 // End asks all processes of the command to exit, and kills those that are left after Patience.
