@@ -1,6 +1,6 @@
-// Package client follows what an agent of Concord or Consul knows: the instances of a service, keys, nodes. A Client
-// has one connection for all that it follows, if the agent has streams. Otherwise each read is a blocking query of its
-// own.
+// Package client follows what an agent of Concord or Consul knows: the instances of a service, keys, nodes. If the
+// agent has streams, the watches of a Client share connections, with up to a thousand in each. Otherwise each read is a
+// blocking query of its own.
 //
 //	c := &client.Client{Token: os.Getenv("CONSUL_HTTP_TOKEN")}
 //	err := client.Watch(ctx, c, "/v1/health/service/web?passing", func(web []Instance, index uint64) {
@@ -21,8 +21,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"concord/internal/sleep"
 )
 
 // Client follows reads at one agent. Its fields must not change once it does. The zero Client asks the agent on this
@@ -39,10 +37,11 @@ type Client struct {
 	Failed func(err error, retry time.Duration)
 
 	mu       sync.Mutex
-	all      map[*following]struct{}
-	running  bool               // a goroutine keeps the stream
-	again    context.CancelFunc // ends the present stream, because there are other reads
-	noStream bool               // the agent has none
+	streams  []*stream // the oldest first
+	tidying  bool      // a timer will call tidy
+	noStream bool      // the agent has none
+
+	reporting sync.Mutex // lets one stream at a time call Failed
 }
 
 // Answer is what a read answered.
@@ -64,7 +63,10 @@ func (e *Error) Error() string {
 
 // Watch calls f with each new answer to a read, decoded as JSON, until ctx ends. Of something that is not there, f gets
 // the zero value. path has the read's parameters. f must not keep the client waiting for long: it may miss answers
-// meanwhile, but never the last one. Watch returns an error if the agent refuses the read, or if an answer is no T.
+// meanwhile, but never the last one.
+//
+// Watch returns an error if the read is invalid, if its endpoint does not exist or has neither an index nor a hash, or
+// if an answer is no T. It retries after any other failure, also if the token is denied, and reports that to Failed.
 func Watch[T any](ctx context.Context, c *Client, path string, f func(value T, index uint64)) error {
 	return c.Follow(ctx, path, func(a Answer) error {
 		var value T
@@ -80,11 +82,15 @@ func Watch[T any](ctx context.Context, c *Client, path string, f func(value T, i
 
 // following is a read, as one caller of Follow has it.
 type following struct {
-	path   string
-	index  uint64        // of the last answer that came
-	proven bool          // a stream with it has begun
-	news   chan Answer   // has the newest answer that was not handed over
-	alone  chan struct{} // is closed when the read needs blocking queries
+	path  string
+	cost  int           // is its share of a stream's capacity
+	news  chan Answer   // has the newest answer that was not handed over
+	alone chan struct{} // is closed when the read needs blocking queries
+
+	// Client.mu guards these.
+	in      *stream // nil: the read has ended, or needs blocking queries
+	proven  bool    // a stream with it has begun
+	crowded bool    // it has joined a running stream, because the agent refused a further one
 }
 
 // Follow is Watch without decoding. It ends with the first error of f.
@@ -92,7 +98,7 @@ func (c *Client) Follow(ctx context.Context, path string, f func(Answer) error) 
 	if !strings.HasPrefix(path, "/v1/") {
 		return fmt.Errorf("%q must be a path of the HTTP API, such as /v1/kv/a", path)
 	}
-	r := &following{path: path, news: make(chan Answer, 1), alone: make(chan struct{})}
+	r := &following{path: path, cost: costOf(path), news: make(chan Answer, 1), alone: make(chan struct{})}
 	hand := onlyNews(f)
 	c.add(r)
 	defer c.remove(r)
@@ -103,7 +109,7 @@ func (c *Client) Follow(ctx context.Context, path string, f func(Answer) error) 
 				return err
 			}
 		case <-r.alone:
-			return c.poll(ctx, r, hand)
+			return c.poll(ctx, path, hand)
 		case <-ctx.Done():
 			return nil
 		}
@@ -119,54 +125,6 @@ func onlyNews(f func(Answer) error) func(Answer) error {
 		}
 		last = &a
 		return f(a)
-	}
-}
-
-// proxyStates are in no stream. An agent would refuse one with them, and warn in its log.
-const proxyStates = "/v1/agent/connect/state/"
-
-// add makes the stream follow a read.
-func (c *Client) add(r *following) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.noStream || strings.HasPrefix(r.path, proxyStates) {
-		close(r.alone)
-		return
-	}
-	if c.all == nil {
-		c.all = map[*following]struct{}{}
-	}
-	c.all[r] = struct{}{}
-	c.restart()
-}
-
-func (c *Client) remove(r *following) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, there := c.all[r]; there {
-		delete(c.all, r)
-		c.restart()
-	}
-}
-
-// restart begins a stream with the present reads. mu is held.
-func (c *Client) restart() {
-	if c.again != nil {
-		c.again()
-	}
-	if !c.running {
-		c.running = true
-		go c.run()
-	}
-}
-
-// leave has reads go on with blocking queries. mu is held.
-func (c *Client) leave(reads []*following) {
-	for _, r := range reads {
-		if _, there := c.all[r]; there {
-			delete(c.all, r)
-			close(r.alone)
-		}
 	}
 }
 
@@ -190,6 +148,14 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	return resp, nil
 }
 
+// statusOf is 0 if an error is no response.
+func statusOf(err error) int {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal.Status
+	}
+	return 0
+}
+
 const maxErrorText = 64 << 10
 
 // refusal reads an answer with an error status, and closes it.
@@ -201,14 +167,16 @@ func refusal(resp *http.Response) *Error {
 
 const firstRetry, lastRetry = time.Second, time.Minute
 
-// fail tells of a failure, and waits before the next request.
-func (c *Client) fail(ctx context.Context, failures int, err error) {
+// backoff is the pause after a failure that followed some others.
+func backoff(failures int) time.Duration {
 	pause := min(firstRetry<<min(failures, 10), lastRetry)
-	pause = pause/2 + rand.N(pause/2) // not all clients of an agent come back at once
+	return pause/2 + rand.N(pause/2) // not all clients of an agent come back at once
+}
+
+func (c *Client) report(err error, retry time.Duration) {
 	if c.Failed != nil {
-		c.Failed(err, pause)
+		c.Failed(err, retry)
 	}
-	sleep.For(ctx, pause)
 }
 
 var errEnded = errors.New("the stream is closed")

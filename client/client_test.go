@@ -125,8 +125,10 @@ func TestWrongReads(t *testing.T) {
 	require.Equal(t, "[]", <-seen)
 	ignore := func(any, uint64) {}
 	for path, want := range map[string]string{
-		"/v1/agent/self": "/v1/agent/self: this endpoint does not support blocking queries",
-		"kv/a":           `"kv/a" must be a path of the HTTP API, such as /v1/kv/a`,
+		"/v1/agent/self":        "/v1/agent/self: this endpoint does not support blocking queries",
+		"/v1/helth/service/web": "404: Invalid URL path",
+		"/v1/txn":               "405",
+		"kv/a":                  `"kv/a" must be a path of the HTTP API, such as /v1/kv/a`,
 	} {
 		err := client.Watch(ctx, c, path, ignore)
 		require.ErrorContains(t, err, want)
@@ -135,4 +137,33 @@ func TestWrongReads(t *testing.T) {
 	require.ErrorContains(t, err, "the response to /v1/catalog/nodes: json")
 	put(t, agent, "a", "1")
 	require.Equal(t, "[{1}]", <-seen)
+}
+
+// The new cluster has passed the old index of the key by the time that the client reconnects.
+func TestWatchFollowsARebuiltCluster(t *testing.T) {
+	t.Parallel()
+	old, rebuilt := start(t), start(t)
+	for i := range 10 {
+		put(t, old, "other", fmt.Sprint(i))
+	}
+	put(t, old, "a", "old")
+	put(t, rebuilt, "a", "new")
+	for i := range 20 {
+		put(t, rebuilt, "other", fmt.Sprint(i))
+	}
+	var agent atomic.Pointer[url.URL]
+	agent.Store(old)
+	proxy := httptest.NewServer(&httputil.ReverseProxy{ErrorLog: hclog.NewNullLogger().StandardLogger(nil),
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(agent.Load()) }})
+	defer proxy.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var seen []string
+	require.NoError(t, client.Watch(ctx, &client.Client{URL: proxy.URL}, "/v1/kv/a", func(all []pair, _ uint64) {
+		if seen = append(seen, string(all[0].Value)); agent.Swap(rebuilt) == rebuilt {
+			cancel()
+		}
+		proxy.CloseClientConnections()
+	}))
+	require.Equal(t, []string{"old", "new"}, seen)
 }

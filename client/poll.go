@@ -8,47 +8,67 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
+
+	"concord/internal/sleep"
 )
 
-// longest is how long the agent may hold a blocking query. It adds a sixteenth.
-const longest = 5 * time.Minute
+const (
+	// longest is how long the agent may hold a blocking query. It adds a sixteenth.
+	longest = 5 * time.Minute
+	// minGap is the least time between the starts of two requests. It doubles up to maxGap while the responses bring no
+	// change, because some endpoints have an index but do not block, such as the execution of a prepared query.
+	minGap, maxGap = 50 * time.Millisecond, time.Second
+)
 
 // poll follows a read by blocking queries.
-func (c *Client) poll(ctx context.Context, r *following, hand func(Answer) error) error {
-	path := r.path
+func (c *Client) poll(ctx context.Context, read string, hand func(Answer) error) error {
+	var last Answer
+	path, gap, answered := read, minGap, false
 	for failures := 0; ctx.Err() == nil; {
-		a, next, err := c.ask(ctx, path, r)
-		switch refusal := (*Error)(nil); {
+		began := time.Now()
+		a, next, err := c.ask(ctx, read, path, last.Index)
+		switch {
 		case ctx.Err() != nil:
 		case err == nil:
-			failures = 0
-			if next == path && path != r.path { // the agent waited long enough
-				continue
-			}
-			path = next
 			if err := hand(a); err != nil {
 				return err
 			}
-			if path == "" {
-				return fmt.Errorf("%s: %w", r.path, errNoWaiting)
+			if next == "" {
+				return fmt.Errorf("%s: %w", read, errNoWaiting)
 			}
-		case errors.As(err, &refusal) && refusal.Status == http.StatusBadRequest:
-			return fmt.Errorf("%s: %w", r.path, err)
+			if gap = min(2*gap, maxGap); next != path && !bytes.Equal(a.Body, last.Body) {
+				gap = minGap
+			}
+			path, last, answered, failures = next, a, true, 0
+			sleep.For(ctx, gap-time.Since(began))
+		case statusOf(err) == http.StatusBadRequest || !answered && noEndpoint(err):
+			return fmt.Errorf("%s: %w", read, err)
 		default:
-			path = r.path // the agent may be another one now
-			c.fail(ctx, failures, err)
+			path = read // the agent may be another one now
+			pause := backoff(failures)
+			c.report(err, pause)
+			sleep.For(ctx, pause)
 			failures++
 		}
 	}
 	return nil
 }
 
+// noEndpoint tells whether the agent has no such read. Only Consul's text tells that from the 404 for a service or a
+// prepared query that may yet be created.
+func noEndpoint(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && (e.Status == http.StatusMethodNotAllowed ||
+		e.Status == http.StatusNotFound && strings.HasPrefix(e.Text, "Invalid URL path"))
+}
+
 // errNoWaiting tells that a read cannot wait for a change. The client would ask without end.
 var errNoWaiting = errors.New("this endpoint does not support blocking queries")
 
 // ask makes one request, and returns the path of the next one; empty: the read cannot wait.
-func (c *Client) ask(ctx context.Context, path string, r *following) (a Answer, next string, err error) {
+func (c *Client) ask(ctx context.Context, read, path string, before uint64) (a Answer, next string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longest+longest/16+silence)
 	defer cancel()
 	resp, err := c.send(ctx, http.MethodGet, path, nil)
@@ -68,16 +88,22 @@ func (c *Client) ask(ctx context.Context, path string, r *following) (a Answer, 
 		a.Body = nil
 	}
 	a.Index, _ = strconv.ParseUint(index, 10, 64) // 0 if there is none
-	before := r.index
-	r.index = a.Index
-	wait := "&wait=" + longest.String()
 	switch {
 	case hash != "":
-		return a, r.from("hash", hash) + wait, nil
+		return a, blocking(read, "hash", hash), nil
 	case a.Index == 0:
 		return a, "", nil
 	case a.Index < before: // the data is from before: everything has to be read again
-		return a, r.path, nil
+		return a, read, nil
 	}
-	return a, r.from("index", a.Index) + wait, nil
+	return a, blocking(read, "index", index), nil
+}
+
+// blocking is the path of a read that waits until its index or hash has another value.
+func blocking(read, name, value string) string {
+	separator := "?"
+	if strings.Contains(read, "?") {
+		separator = "&"
+	}
+	return read + separator + name + "=" + value + "&wait=" + longest.String()
 }

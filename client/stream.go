@@ -7,12 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"concord/internal/sleep"
 )
 
 const (
@@ -24,66 +25,79 @@ const (
 	maxLine = 256 << 20
 )
 
-// run keeps a stream open while there are reads for it.
-func (c *Client) run() {
-	for failures := 0; ; {
-		time.Sleep(settle)
-		ctx, cancel := context.WithCancel(context.Background())
+// run keeps a stream open until ctx ends.
+func (c *Client) run(ctx context.Context, s *stream) {
+	var last error
+	for failures := 0; sleep.For(ctx, settle); {
 		c.mu.Lock()
-		reads := slices.Collect(maps.Keys(c.all))
-		c.again = cancel
-		if c.running = len(reads) > 0; !c.running {
-			c.mu.Unlock()
-			cancel()
-			return
-		}
+		s.reads, s.sealed = s.live(), true
+		reads := s.reads
 		c.mu.Unlock()
-		began, err := c.stream(ctx, reads)
+		began, err := c.receive(ctx, s, reads)
 		if began {
 			failures = 0
 		}
-		if ctx.Err() == nil && !c.refused(reads, err) {
-			c.fail(ctx, failures, err)
+		if !c.refused(ctx, s, err, last) {
+			pause := backoff(failures)
+			c.reportInTurn(err, pause)
+			sleep.For(ctx, pause)
 			failures++
 		}
-		cancel()
+		last = err
 	}
 }
 
-// refused finds out whether an agent refuses the stream, and then follows the reads without one.
-func (c *Client) refused(reads []*following, err error) bool {
-	var refusal *Error
-	if !errors.As(err, &refusal) {
-		return false
-	}
+func (c *Client) reportInTurn(err error, retry time.Duration) {
+	c.reporting.Lock()
+	defer c.reporting.Unlock()
+	c.report(err, retry)
+}
+
+// refused finds another way for the reads of a stream that the agent refuses. If it returns false, the stream is to be
+// retried after a pause. last is why the attempt before ended.
+func (c *Client) refused(ctx context.Context, s *stream, err, last error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch refusal.Status {
+	if ctx.Err() != nil { // its reads have ended or moved
+		return true
+	}
+	reads := s.live()
+	switch statusOf(err) {
 	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented: // it is Consul
 		c.noStream = true
-		c.leave(slices.Collect(maps.Keys(c.all)))
-		return true
-	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusTooManyRequests:
-		// One of the reads is wrong or too much. Those that were in a stream before are not.
-		fresh := slices.DeleteFunc(slices.Clone(reads), func(r *following) bool { return r.proven })
-		if len(fresh) == 0 {
-			fresh = reads
+		c.leave(s, reads)
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge: // bisect, to find the reads that no stream can follow
+		if half := len(reads) / 2; half > 0 {
+			c.replace([]*stream{s}, reads[:half:half], reads[half:])
+		} else {
+			c.leave(s, reads)
 		}
-		c.leave(fresh)
-		return true
+	case http.StatusTooManyRequests: // the limit is that of connections, or that of reads in streams
+		fresh := slices.DeleteFunc(slices.Clone(reads), func(r *following) bool { return r.proven })
+		switch {
+		case len(fresh) > 0:
+			if !c.join(s, fresh) {
+				c.leave(s, fresh)
+			}
+		case statusOf(last) == http.StatusTooManyRequests:
+			c.leave(s, reads)
+		default: // the agent may still count the stream that these reads were in
+			return false
+		}
+	default:
+		return false
 	}
-	return false
+	return true
 }
 
-// stream hands over the events of one stream until it ends, and tells whether it began.
-func (c *Client) stream(ctx context.Context, reads []*following) (began bool, err error) {
+// receive hands over the events of one connection until it ends, and tells whether the stream began. The request has no
+// indexes, because the agent would withhold the results of a rebuilt cluster, or of a token with new permissions.
+func (c *Client) receive(ctx context.Context, s *stream, reads []*following) (began bool, err error) {
 	type read struct{ Name, Path string }
 	var body struct{ Reads []read }
-	c.mu.Lock()
 	for i, r := range reads {
-		body.Reads = append(body.Reads, read{strconv.Itoa(i), r.from("index", r.index)})
+		body.Reads = append(body.Reads, read{strconv.Itoa(i), r.path})
 	}
-	c.mu.Unlock()
 	text, err := json.Marshal(body)
 	if err != nil {
 		return false, err
@@ -113,7 +127,7 @@ func (c *Client) stream(ctx context.Context, reads []*following) (began bool, er
 	for lines.Scan() {
 		watchdog.Reset(silence)
 		if data, ok := bytes.CutPrefix(lines.Bytes(), []byte("data: ")); ok {
-			if err := c.event(reads, data); err != nil {
+			if err := c.event(s, reads, data); err != nil {
 				return true, err
 			}
 		}
@@ -122,7 +136,7 @@ func (c *Client) stream(ctx context.Context, reads []*following) (began bool, er
 }
 
 // event hands over an event.
-func (c *Client) event(reads []*following, data []byte) error {
+func (c *Client) event(s *stream, reads []*following, data []byte) error {
 	var e struct {
 		Name   string
 		Index  uint64
@@ -137,37 +151,23 @@ func (c *Client) event(reads []*following, data []byte) error {
 	if err != nil || i < 0 || i >= len(reads) {
 		return fmt.Errorf("an event of the stream is about %q, which it does not follow", e.Name)
 	}
-	if e.Error != "" { // the agent goes on trying
-		if c.Failed != nil {
-			c.Failed(fmt.Errorf("%s: %w", reads[i].path, &Error{e.Status, e.Error}), 0)
-		}
-		return nil
-	}
 	a := Answer{Index: e.Index}
 	if string(e.Body) != "null" {
 		a.Body = e.Body
 	}
 	r := reads[i]
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	r.index = e.Index
-	select { // only the newest one matters
-	case <-r.news:
-	default:
+	wanted := r.in == s
+	if wanted && e.Error == "" {
+		select { // only the newest one matters
+		case <-r.news:
+		default:
+		}
+		r.news <- a
 	}
-	r.news <- a
+	c.mu.Unlock()
+	if wanted && e.Error != "" { // the agent goes on trying
+		c.reportInTurn(fmt.Errorf("%s: %w", r.path, &Error{e.Status, e.Error}), 0)
+	}
 	return nil
-}
-
-// from is the path with a parameter that says what the client has; 0: nothing.
-func (r *following) from(name string, has any) string {
-	text := fmt.Sprint(has)
-	if text == "0" || text == "" {
-		return r.path
-	}
-	separator := "?"
-	if strings.Contains(r.path, "?") {
-		separator = "&"
-	}
-	return r.path + separator + name + "=" + text
 }
