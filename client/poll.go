@@ -25,15 +25,22 @@ const (
 // poll follows a read by blocking queries.
 func (c *Client) poll(ctx context.Context, read string, hand func(Answer) error) error {
 	var last Answer
-	path, gap, answered := read, minGap, false
+	path, gap, early, answered := read, minGap, 0, false
 	for failures := 0; ctx.Err() == nil; {
 		began := time.Now()
 		a, next, err := c.ask(ctx, read, path, last.Index)
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
-			if err := hand(a); err != nil {
-				return err
+			// The same index means no change, unless early responses in a row show that the endpoint does not block.
+			same := next == path && path != read
+			if early++; !same || time.Since(began) > longest/2 {
+				early = 0
+			}
+			if !same || early > 1 {
+				if err := hand(a); err != nil {
+					return err
+				}
 			}
 			if next == "" {
 				return fmt.Errorf("%s: %w", read, errNoWaiting)
