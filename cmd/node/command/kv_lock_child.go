@@ -14,8 +14,12 @@ import (
 	"concord/internal/subprocess/watchdog"
 )
 
-// killPatience is how long a command may take to end by itself.
-const killPatience = 5 * time.Second
+const (
+	// killPatience is how long a command may take to end by itself.
+	killPatience = 5 * time.Second
+	// signalLag is how much later than the command this process may handle a signal from the terminal, on a busy host.
+	signalLag = time.Second
+)
 
 // runChild runs the command until it exits, the lock is lost, or ctx ends. It tells whether the command failed, and
 // why it was skipped, or terminated for the sake of the lock.
@@ -60,12 +64,16 @@ func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd, signals chan 
 		result = cmd.Command.Wait()
 	})
 	lost = l.lock.Watch(undisturbed)
-	// Ctrl-C also reaches the command, which may exit before ctx ends. Stop delivers a signal that is under way.
-	signal.Stop(signals)
+	if lost == nil && cmd.Command.Foreground {
+		// The terminal's signals also reach the command, whose first process may exit before ctx ends.
+		lost = l.awaitExit(ctx, cmd, signalLag)
+	}
+	signal.Stop(signals) // delivers a signal that is under way
 	close(signals)
 	received := <-signals
 	if lost == nil && received == os.Interrupt && cmd.Command.Foreground {
-		lost = l.awaitCleanup(cmd)
+		// SIGTERM would break off the cleanup that Ctrl-C has begun.
+		lost = l.awaitExit(context.Background(), cmd, killPatience)
 	}
 	switch {
 	case lost != nil:
@@ -84,16 +92,16 @@ func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd, signals chan 
 	return result, lost
 }
 
-// awaitCleanup delays SIGTERM, which would break off the cleanup that Ctrl-C has begun. It waits for all processes,
-// because a wrapper such as flock exits before its child. The loss of the lock ends the wait at once.
-func (l *locker) awaitCleanup(cmd *watchdog.Cmd) (lost error) {
-	cleanup, cancel := context.WithTimeout(context.Background(), killPatience)
+// awaitExit waits for all processes of the command, because a wrapper such as flock exits before its child. It returns
+// earlier if the lock is lost, ctx ends, or patience has passed.
+func (l *locker) awaitExit(ctx context.Context, cmd *watchdog.Cmd, patience time.Duration) (lost error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer cancel()
-		cmd.Await(cleanup)
+		cmd.Await(ctx)
 	})
-	lost = l.lock.Watch(cleanup)
+	lost = l.lock.Watch(ctx)
 	cancel()
 	wg.Wait()
 	return lost

@@ -75,6 +75,9 @@ func lockEvents() []lockEvent {
 		j.awaitState(j.number("lock.pid"), "Z")
 		require.Contains(j.t, j.read("out"), "Lock lost, killing child")
 	})
+	// After tellShell, the first process exits, and lock gets its signal only then.
+	const lateSignal = `trap "(while kill -0 $$; do sleep 0.01; done; kill -HUP $PPID) & exit 1" USR1; echo 1 >ready`
+	tellShell := holding(func(j *lockJob) { require.NoError(j.t, syscall.Kill(j.number("work.pid"), syscall.SIGUSR1)) })
 	hangUp := func(j *lockJob) { j.terminal.Close() }
 	const ok = lockFinishes
 	return []lockEvent{ // the slow ones first
@@ -115,6 +118,7 @@ func lockEvents() []lockEvent {
 		{name: "closed terminal", typed: plain, steps: do(hangUp), waiter: lockVanishes, holder: lockVanishes},
 		{name: "closed terminal with a cleanup", typed: plain, also: ". ./hangup", steps: do(written("ready"), hangUp, written("cleaned")),
 			waiter: lockVanishes, holder: lockVanishes},
+		{name: "signal that lock handles late", typed: plain, also: lateSignal, steps: do(written("ready"), tellShell), waiter: ok},
 		{name: "prompt in a script", typed: script, also: prompt, steps: do(answer, ctrlC), waiter: 1},
 		{name: "prompt in the background", typed: "sh job & wait $!; fg", also: prompt, steps: do(answer, send(syscall.SIGTERM)),
 			waiter: lockVanishes},
