@@ -15,6 +15,7 @@ import (
 // check is the leader's step after its election and on its timer. It makes no key and deletes nothing, and what it finds
 // stops no signing.
 func (k *Keeper) check(ctx context.Context, a *catalog.Authority, p provider) {
+	k.health.vault, _ = p.(*inVault)
 	if err := p.tend(ctx); err != nil {
 		k.limited.Warn("authority: the CA provider reports an error", "error", err)
 	}
@@ -37,7 +38,10 @@ func (k *Keeper) check(ctx context.Context, a *catalog.Authority, p provider) {
 }
 
 // health is what one round of Run has found.
-type health struct{ sign, renew error }
+type health struct {
+	sign, renew error
+	vault       *inVault // that was checked; nil: none
+}
 
 // renewed notes the result of the leader's attempt to give the CA a key: its first one, or the next.
 func (k *Keeper) renewed(a *catalog.Authority, err error) error {

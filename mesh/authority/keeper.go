@@ -178,12 +178,9 @@ func (k *Keeper) tell(ctx context.Context) error {
 
 // patience is how long the leader does nothing if nothing changes.
 func (k *Keeper) patience() time.Duration {
-	k.mu.Lock()
-	inUse := k.vault
-	k.mu.Unlock()
 	switch {
-	case inUse != nil && k.cfg.Leads(): // Vault's tokens may be short-lived
-		return max(inUse.client.Due(followEvery), retry)
+	case k.health.vault != nil && k.cfg.Leads(): // Vault's tokens may be short-lived
+		return max(k.health.vault.client.Due(followEvery), retry)
 	case k.cfg.Primary != k.cfg.Datacenter:
 		return followEvery
 	}
