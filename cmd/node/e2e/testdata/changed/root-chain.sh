@@ -12,4 +12,9 @@ concord connect ca set-config -config-file=ca.json
 curl -fsS -o roots.pem 'http://127.0.0.1:8500/v1/connect/ca/roots?pem=true'
 root sibling -CA company.pem -CAkey company.key
 openssl verify -partial_chain -trusted roots.pem mesh.pem
+# The mesh guide's remedy for clients that keep OpenSSL's default flags.
+awk -v mark='openssl x509 -addtrust anyExtendedKeyUsage -trustout' '{print | mark} /-END/ {close(mark)}' roots.pem >anchors.pem
+curl -fsS http://127.0.0.1:8500/v1/agent/connect/ca/leaf/web | sed -E 's/.*"CertPEM": ?"([^"]*)".*/\1/p; d' | sed 's/\\n/\n/g' >leaf.pem
+for purpose in sslclient sslserver; do openssl verify -purpose $purpose -CAfile anchors.pem -untrusted leaf.pem leaf.pem; done
+wrong eval 'openssl verify -CAfile anchors.pem -untrusted company.pem sibling.pem || false'
 wrong eval 'openssl verify -partial_chain -trusted roots.pem sibling.pem || false'
