@@ -34,9 +34,10 @@ func nameUnconfirmed(u wire.Unconfirmed) string {
 	return strings.Join(names, ", ")
 }
 
-// leaderConfiguration is the Raft configuration, with the members that the leader cannot confirm.
+// leaderConfiguration is the Raft configuration, with the members that the leader cannot confirm, and its stall.
 func (s *server) leaderConfiguration() *wire.Reply {
 	reply := s.configuration()
+	reply.Stall = s.stall()
 	if u := s.n.Unconfirmed(); u.Count > 0 {
 		reply.Unconfirmed = &u
 	}

@@ -42,6 +42,8 @@ type checkup struct {
 	// Only a leader knows these: it has lacked the entry after match since owes; 0: it lacks none.
 	match uint64
 	owes  time.Duration
+	// tooSmall is its disk, if that has had no room for a snapshot since it last took an entry.
+	tooSmall *wire.Space
 	// barrier is the first entry since this leader has seen it leave; 0: there is none.
 	barrier uint64
 }
@@ -93,7 +95,7 @@ func (k *checkups) lead(leadership) {
 
 func (k *checkups) follow() {
 	for _, p := range k.peers {
-		p.owes, p.barrier = 0, 0
+		p.owes, p.barrier, p.tooSmall = 0, 0, nil
 	}
 }
 
@@ -127,6 +129,9 @@ func (p *checkup) noteMatch(now time.Duration, match uint64, lacksEntries bool) 
 	case p.owes == 0 || match != p.match:
 		p.owes = now
 	}
+	if match != p.match {
+		p.tooSmall = nil
+	}
 	p.match = match
 }
 
@@ -149,6 +154,9 @@ func (k *checkups) check(id raft.ID, p *checkup, done func()) {
 			p.note(asked, n.now, n.cfg.Raft.HeartbeatInterval, resp)
 			if k.s.space.OnReport(id, p.condition.Space, k.s.leader, k.s.leads()) {
 				k.s.reviewSpace()
+			}
+			if k.s.leads() {
+				p.noteRoom()
 			}
 			p.answered = true
 			k.s.learnPrimary(resp.Reply)
@@ -209,7 +217,8 @@ func (k *checkups) anyHasLeader() bool {
 // condition is what this server reports to those that check it.
 func (s *server) condition() *wire.Condition {
 	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s)}
-	c.Damaged = s.repair.IsNeeded() || s.repair.LacksRoom(s.n.now, s.term)
+	c.LacksRoom = s.repair.LacksRoom(s.n.now, s.term)
+	c.Damaged = s.repair.IsNeeded() || c.LacksRoom
 	c.Verification = s.n.Verification()
 	if p := s.n.identity.Primary; p.Datacenter != "" {
 		c.Primary = &p

@@ -271,6 +271,8 @@ type Reply struct {
 	Unconfirmed *Unconfirmed
 	// CATrouble comes with it too; nil: the leader has found none.
 	CATrouble *CATrouble
+	// Stall comes with the leader's Raft configuration; nil: no follower's disk keeps it from committing.
+	Stall *Stall
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
@@ -296,6 +298,8 @@ type Condition struct {
 	LogEnd *LogEnd
 	// PendingConfig is the index of the membership change that a damaged leader has yet to commit; 0: there is none.
 	PendingConfig uint64
+	// LacksRoom tells that a snapshot has just found no room on its disk, so that it ignores snapshots for now.
+	LacksRoom bool
 }
 
 // LogEnd is the last entry of a server's Raft log.

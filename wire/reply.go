@@ -50,6 +50,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.Optional(c, &r.Unconfirmed)
 	c.Rare()
 	field.Optional(c, &r.CATrouble)
+	c.Rare()
+	field.Optional(c, &r.Stall)
 }
 
 // CATrouble is what the leader's last check of the mesh CA has found.
@@ -76,6 +78,8 @@ func (s *Condition) Fields(c *field.Coder) {
 	field.Optional(c, &s.LogEnd)
 	c.Rare()
 	c.Uint64(&s.PendingConfig)
+	c.Rare()
+	c.Bool(&s.LacksRoom)
 }
 
 func (e *LogEnd) Fields(c *field.Coder) {
@@ -86,7 +90,7 @@ func (e *LogEnd) Fields(c *field.Coder) {
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.
 func (r *Reply) Digest() uint64 {
 	same := *r
-	same.Version, same.Unconfirmed, same.CATrouble = 0, nil, nil
+	same.Version, same.Unconfirmed, same.CATrouble, same.Stall = 0, nil, nil, nil
 	same.Verifications = nil // their ages are no news for those who wait for another configuration
 	if r.Health != nil {     // it tells how long ago something was, which differs each time
 		health := *r.Health

@@ -33,6 +33,21 @@ type raftAnswer struct {
 	Unconfirmed *Unconfirmed `json:",omitempty"`
 	// CATrouble comes with ?ca and without ?stale, if the leader's last check of the mesh CA has failed.
 	CATrouble *CATrouble `json:",omitempty"`
+	// Stall comes with ?stall and without ?stale, if there is one.
+	Stall *Stall `json:",omitempty"`
+}
+
+// Stall says that no write commits, because the quorum needs servers that have no room for the leader's state.
+type Stall struct {
+	StateBytes int64  // the size of that state
+	Needed     uint64 // how many of Servers the quorum needs
+	Servers    []StalledServer
+}
+
+// StalledServer is a voter whose disk has had no room for a snapshot.
+type StalledServer struct {
+	Node       string // its name
+	LacksBytes int64  // how much more room its disk needs, or 0 if it seems to have enough by now
 }
 
 // CATrouble is a failure of the mesh CA.
@@ -107,6 +122,12 @@ func readRaftConfiguration(q *request) (any, error) {
 		out.Unconfirmed = &Unconfirmed{Count: u.Count}
 		for _, m := range u.Members {
 			out.Unconfirmed.Members = append(out.Unconfirmed.Members, UnconfirmedMember(m))
+		}
+	}
+	if stall := r.Stall; stall != nil && q.has("stall") {
+		out.Stall = &Stall{StateBytes: stall.StateBytes, Needed: stall.Needed}
+		for _, s := range stall.Servers {
+			out.Stall.Servers = append(out.Stall.Servers, StalledServer(s))
 		}
 	}
 	return out, nil

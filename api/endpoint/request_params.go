@@ -125,6 +125,7 @@ var parameters = map[string]parameter{
 	"wan":         {"flag", "use the WAN pool", 0},
 
 	"ca":           {"flag", "add why the mesh CA cannot sign or renew; not with stale", 0},
+	"stall":        {"flag", "add the servers whose full disks keep all writes from committing; not with stale", 0},
 	"unconfirmed":  {"flag", "add the live members that do not respond to the servers; not with stale", 0},
 	"verification": {"flag", "add what each server has found in its files", 0},
 }

@@ -226,7 +226,7 @@ var table = []row{
 	{"PUT /v1/snapshot", restoreSnapshot, writes(acl.ACL), changes("snapshot"),
 		"Restores a snapshot, which replaces the state of the cluster", payload{"an archive", tarball}, nil},
 
-	{"GET /v1/operator/raft/configuration?verification&unconfirmed&ca", readRaftConfiguration, reads(acl.Operator),
+	{"GET /v1/operator/raft/configuration?verification&unconfirmed&ca&stall", readRaftConfiguration, reads(acl.Operator),
 		is(Blocking, Hashed), "Lists the servers in the Raft configuration", nothing, raftAnswer{}},
 	{"DELETE /v1/operator/raft/peer?id&address", removeRaftPeer, writes(acl.Operator), changes("server"),
 		"Removes a server from the Raft configuration", nothing, nil},

@@ -69,6 +69,8 @@ var otherTopics = map[string]string{
 
 	"checks, whose remedy check_taken_test.go follows": "check-taken",
 
+	"disks, whose remedies stall_test.go follows": "commits-stalled",
+
 	"-dev, whose remedies dev_test.go follows": "server-in-memory in-memory",
 
 	"the mesh CA, whose remedies mesh/authority/repair_test.go follows": "ca-cannot-sign ca-cannot-renew",

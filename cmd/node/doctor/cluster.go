@@ -135,7 +135,7 @@ func unhealthyServers(v *view) (out []string) {
 	for _, h := range v.health.Servers {
 		catchesUp := h.Reason == "" || h.Reason == string(autopilot.Lagging) || h.Reason == string(autopilot.LogStuck)
 		switch {
-		case h.Healthy, h.SerfStatus != "alive", h.silent():
+		case h.Healthy, h.SerfStatus != "alive", h.silent(), v.stallsCommits(h.Name):
 		case !h.Voter && catchesUp, h.Reason == "" && time.Since(h.StableSince) < briefly:
 		default:
 			out = append(out, fmt.Sprintf("The server %s is unhealthy: %s. The failure tolerance is %d.", h.Name,

@@ -177,6 +177,10 @@ func faulty(t *testing.T) map[string]struct {
 		"maintenance":      service("The service db is in maintenance", `"Status":"maintenance"`),
 		"node-failing": one(`The node n1 fails. See the check "disk" on n1.`, verdicts, `"Nodes":[]`,
 			`"Nodes":[{"Name":"n1","Status":"critical","Reason":{"Node":"n1","Check":"disk"}}]`),
+		"commits-stalled": one("No write commits in dc1. The quorum needs 1 of b and c, which had no room for the leader's "+
+			"state of 3 MiB. A server deletes its old state to make room only while a quorum of the others has whole states. "+
+			"The disk of b needs 2 MiB more. The disk of c seems to have enough room now.", configuration, `{"Servers"`,
+			`{"Stall":{"StateBytes":3145728,"Needed":1,"Servers":[{"Node":"b","LacksBytes":1048577},{"Node":"c"}]},"Servers"`),
 		"member-unconfirmed": one("x1 is alive in gossip, but does not respond to the servers of dc1 at 172.17.0.2:8301.",
 			configuration, `{"Servers"`, `{"Unconfirmed":{"Count":1,"Members":[{"Node":"x1","Address":"172.17.0.2:8301"}]},"Servers"`),
 		"services-unchecked": one("The services were not checked: a runs an earlier release.", verdicts,

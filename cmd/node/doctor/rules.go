@@ -148,6 +148,7 @@ var rules = []rule{
 		"Until it works, deleted tokens and old intentions stay valid there. Check that the primary is reachable, and " +
 			"give all servers a global token with acl:write and operator:write: " +
 			"'PROGRAM acl set-agent-token replication TOKEN'."},
+	stallRule,
 	{"service-down", Problem, "A service has no healthy instance, and not all are in maintenance.",
 		servicesThatAre(health.Down), nil,
 		"DNS returns no address for it. Repair the check or the node that is named, or deregister a service that is " +

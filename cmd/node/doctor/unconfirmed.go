@@ -31,11 +31,12 @@ var lostAddressRule = rule{"address-lost", Warning,
 type leaderFindings struct {
 	Unconfirmed endpoint.Unconfirmed
 	CATrouble   endpoint.CATrouble
+	Stall       *endpoint.Stall
 }
 
 // askLeader leaves errors to the other reads, which need the same permission and route.
 func askLeader(ctx context.Context, api API) (found leaderFindings) {
-	_ = get(ctx, api, configuration, url.Values{"unconfirmed": {""}, "ca": {""}}, &found)
+	_ = get(ctx, api, configuration, url.Values{"unconfirmed": {""}, "ca": {""}, "stall": {""}}, &found)
 	return found
 }
 
