@@ -176,6 +176,9 @@ func (c *Contents) group(at Place, body []byte) error {
 	return c.reader.Group(Group{Place: at, First: first, Head: true, Bytes: body[8:]})
 }
 
+// liveCopy is the usual cause of a log that ends too early: the copy has read the segment first, and Reached later.
+const liveCopy = " (a copy of a running server's files ends early like this, and `snapshot salvage` saves its data)"
+
 // checkEnd judges the newest segment. Where the others end is in the heads of their successors.
 func (c *Contents) checkEnd() error {
 	switch f, want := c.log.current(), c.reader.Reached; {
@@ -184,9 +187,9 @@ func (c *Contents) checkEnd() error {
 	case f.headedAfter || f.unreadable != nil:
 		return f.damage()
 	case f.number < want.Segment:
-		return damaged("%s is missing or empty", segmentName(f.number+1))
+		return damaged("%s is missing or empty%s", segmentName(f.number+1), liveCopy)
 	case f.number == want.Segment && f.end < want.Last:
-		return f.cut(want.End)
+		return damaged("%v%s", f.cut(want.End), liveCopy)
 	default:
 		c.Torn = want.Covers(Place{f.number, f.end})
 		return nil
