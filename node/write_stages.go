@@ -7,17 +7,39 @@ import (
 
 // This file lists what a server does with a write, from server.serve to the response.
 //
-// Before that, the forwarder has found the leader, and has made sure that the write is new (write_once.go). Then
-// server.serve has checked that the agent may write for the node, that the write belongs in this datacenter, and that
-// its token is not an initial management token which the leader has yet to create.
+// An ordinary PUT of a key waits in only three stages: queued, batched and proposed. Most checks do nothing for it. The
+// other stages are for overload, for full disks, and for commands such as a revert or a restore.
+//
+// Its ACL permission is decided when the entry is applied, on each server, by the tokens and policies at that index
+// (catalog.Guarded). So are its conditions, such as cas and a lock's session. A denied write is thus in the log, and
+// changes nothing. That holds for every command of a client but a restore. The leader decides before the log:
+//
+//   - whether an agent may write for a node, by its certificate (notItsOwn);
+//   - acl:write for the steps of a restore (mayRestore), whose entries name no client;
+//   - until the upgrade to concord.7 is finished, the permission for the stored records that a command of
+//     catalog.NeedsOwners changes (permitted, appliesLeniently), because servers of concord.6 would not ask for it;
+//   - the permission for a procedure, such as the removal of a server (procedure.go). What the leader then proposes
+//     names no client either.
+//
+// Otherwise the check permitted is only an early denial, for commands that would be costly in the log, such as those of
+// 4 KiB or more. Trial runs can deny early too. Their approval decides nothing.
+//
+// Before the first check, the forwarder has found the leader, and has made sure that the write is new (write_once.go).
+// Then server.serve has called notItsOwn, and has checked that the write belongs in this datacenter, and that its token
+// is not an initial management token which the leader has yet to create.
 //
 // The write then passes the checks of onArrival, takes room in a batch, and passes those of onProposal:
 //
 //	onArrival --> queued --> (backlogged) --> batched --> onProposal --> proposed --> response
 //
-// A check returns a decision, and settle carries it out. Only places.move changes the stage of a write.
+// A check returns a decision, and settle carries it out. Only places.move changes the stage of a write. Raft itself
+// refuses a batch while too much is uncommitted (raft.ErrTooMuchUncommitted), and its writes get wire.Busy. A change of
+// membership passes no stage: it waits in proposals.changes until it is applied.
 //
-// A write can wait in nine stages:
+// Node.Drain ends each turn of the event loop. A write is relayed if its client has asked another agent. It is late if
+// it has missed the time by which that agent wanted it begun (forward.Forwarder.IsLate).
+//
+// A write can wait in nine stages. In batched it can wait for four things, and usually waits for none:
 //
 //	stage              waits for                             for how long
 //	querying           its client's permissions; at the end  one read, which a server that is behind relays; up
@@ -88,7 +110,7 @@ var onArrival = []check{
 	(*proposals).spareReplicas,  // the deletion of an auth method keeps replicated tokens
 	(*proposals).hasHistory,     // the history is on, if the command needs it
 	(*proposals).valid,          // the command of another agent keeps the limits of the API
-	(*proposals).permitted,      // the client may give the command, if a denial in the log would be costly
+	(*proposals).permitted,      // the client may give the command, if the log's denial is costly or missing
 	(*proposals).rehearseRevert, // a revert can be undone, or is forced
 	(*proposals).rehearseUndo,   // an undo succeeds, and is no dry run
 	(*proposals).prepareACLs,    // the end of a restore gets the command that starts the ACLs

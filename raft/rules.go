@@ -51,7 +51,7 @@ var ruleNames = []string{"prevote", "check-quorum", "leases", "stickiness", "can
 var ruleSpelling = ruleset.Spelling[Rules]{Names: ruleNames, Extensions: Extensions}
 
 // Paper returns the protocol of figure 2 of the paper, with the timeouts of its section 9.3: no extensions, and no
-// pipelining. DESIGN.md lists the departures that have no switch.
+// pipelining. The rules without a switch remain, such as those for damaged disks: DESIGN.md lists them.
 func Paper() Config {
 	const timeout = 150 * time.Millisecond
 	return Config{ElectionTimeout: timeout, HeartbeatInterval: timeout / 2, LeaseTimeout: timeout, MaxInflight: 1,
