@@ -44,6 +44,7 @@ import (
 // Agent is a running agent.
 type Agent struct {
 	cfg     Config
+	inForce Config // as Start has got it, with what reloads have applied since; reloading guards it
 	log     hclog.Logger
 	id      string
 	data    *datadir.Dir // nil with -dev
@@ -78,6 +79,8 @@ type Agent struct {
 	streams    atomic.Int64
 	rejections grpcapi.Rejections
 	peers      *peering.Keeper // the connections to other clusters at a server; nil: it has none
+
+	gossipKeys *node.Keys // see followKeys
 
 	certs   *certs.Store
 	sockets sockets
@@ -116,11 +119,13 @@ type Agent struct {
 
 // Start starts an agent. After an error it closes everything that it had opened.
 func Start(cfg Config) (*Agent, error) {
-	a := &Agent{cfg: cfg, log: cfg.Log, events: newEvents(), limits: newLimits(cfg), reloading: make(chan struct{}, 1)}
+	a := &Agent{cfg: cfg, inForce: cfg, log: cfg.Log, events: newEvents(), limits: newLimits(cfg),
+		reloading: make(chan struct{}, 1)}
 	a.reloading <- struct{}{} // until all parts exist, because HTTP is served before that
 	a.cfg.TLS.Enroll = cfg.TLS.Enroll || cfg.Introduction != nil
 	a.limits.leads = func() bool { return a.runner.Leads() }
-	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache, TLS: cfg.TLS})
+	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache, TLS: cfg.TLS,
+		Restart: cfg.inherited.needRestart})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = call.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
 	a.cache.Confirmed = a.confirmed
@@ -133,7 +138,7 @@ func Start(cfg Config) (*Agent, error) {
 	}
 	for _, step := range []func() error{a.makeRoom, a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
 		a.checkAbsence, a.openDisk, a.checkLostACLs, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,
-		a.openNode, a.followRepair, a.startInitial, a.openMesh, a.openReports,
+		a.openNode, a.followKeys, a.followRepair, a.startInitial, a.openMesh, a.openReports,
 		a.openAPIs, a.startVerifier,
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {
@@ -178,6 +183,9 @@ func Start(cfg Config) (*Agent, error) {
 func (a *Agent) onClose(f func() error) { a.closers = append(a.closers, f) }
 
 func (a *Agent) openCerts() (err error) {
+	if a.certs = a.cfg.inherited.certs; a.certs != nil {
+		return nil
+	}
 	if a.certs, err = certs.Open(a.cfg.TLS); err == nil && a.cfg.Introduction != nil {
 		err = a.recall()
 	}
@@ -266,8 +274,7 @@ func (a *Agent) openNode() error {
 	if err := a.keyrings(&cfg); err != nil {
 		return err
 	}
-	var err error
-	if a.tokens, err = openTokens(a.cfg.ACL.Tokens, a.cfg.ACL.TokensFile); err != nil {
+	if err := a.openTokens(); err != nil {
 		return err
 	}
 	a.resolver.agent = a

@@ -142,6 +142,8 @@ type Config struct {
 	Reload func() (Reloaded, error)
 	// Debug is the configuration as /v1/agent/self shows it.
 	Debug map[string]any
+
+	inherited inheritance // from Agent.Successor
 }
 
 // CacheConfig says how the agent's cache works, and who uses it.

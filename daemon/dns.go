@@ -20,6 +20,7 @@ func (a *Agent) openDNS() error {
 	if err != nil {
 		return err
 	}
+	a.inForce.DNS.Recursors = cfg.Recursors // during a restart, the system may find no name without this agent
 	asked := a.withStaleAnswers(a.asks(func(t *Tokens) string { return t.DNS }))
 	a.dnsOverGRPC = dnsapi.New(cfg, asked, a.log)
 	a.serveGRPC(a.dnsOverGRPC, asked)

@@ -43,6 +43,9 @@ func (a *Agent) Encrypted() bool { return a.encrypted }
 // keyring is that of a pool, nil if it is not encrypted. A server that has only the keyring of the other pool, like,
 // begins with that. An agent that becomes a server must not talk to the others in the clear.
 func (a *Agent) keyring(cfg *node.Config, pool, name string, like *gossip.Keyring) (*gossip.Keyring, error) {
+	if ring := a.cfg.inherited.keyrings[name]; ring != nil {
+		return ring, nil
+	}
 	var given *gossip.Keyring
 	var err error
 	if a.cfg.EncryptKey != "" {

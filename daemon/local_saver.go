@@ -187,6 +187,18 @@ func (s *saver) await(ctx context.Context, records []local.Record) (failed []*de
 	return failed, nil
 }
 
+// unsaved returns the records that are in force, although their last write has failed.
+func (s *saver) unsaved() (ops []local.PersistOp) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.records {
+		if !r.onDisk && r.err == nil {
+			ops = append(ops, r.opAt(time.Now()))
+		}
+	}
+	return ops
+}
+
 // close writes what is left. Nothing may be added afterwards.
 func (s *saver) close() {
 	s.mu.Lock()

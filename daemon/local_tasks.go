@@ -48,6 +48,12 @@ func (h *localTasks) restore() (func(time.Duration, *local.State) error, error) 
 		})
 		return failed
 	}, h.agent.log)
+	if ops := h.agent.cfg.inherited.unsaved; len(ops) > 0 {
+		if err := joined(h.saver.apply(ops, time.Now())); err != nil {
+			h.agent.log.Error("agent: the restart has lost local records that could not be saved, such as maintenance mode",
+				"error", err)
+		}
+	}
 	kept, problems, err := store.Load(time.Now())
 	if err != nil {
 		return nil, err

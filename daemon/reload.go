@@ -83,6 +83,7 @@ func (a *Agent) reload(ctx context.Context) (warnings []string, _ error) {
 	if err := a.certs.Reload(c.TLS); err != nil {
 		return nil, err
 	}
+	a.inForce.TLS = c.TLS
 	err = a.takeOver(c)
 	if usedTLS || a.usesTLS() { // the certificates are in use, even if something else was refused
 		warnings = append(a.warnOfOwnCertificate(), a.warnOfHandshakes(ctx)...)
@@ -90,7 +91,7 @@ func (a *Agent) reload(ctx context.Context) (warnings []string, _ error) {
 	return warnings, err
 }
 
-// takeOver is the part of a reload that follows the certificates.
+// takeOver is the part of a reload that follows the certificates. Each step that succeeds also changes inForce.
 func (a *Agent) takeOver(c Reloaded) error {
 	a.log.Info("agent: Reloading configuration...")
 	if len(c.Restart) > 0 {
@@ -100,17 +101,24 @@ func (a *Agent) takeOver(c Reloaded) error {
 		return err
 	}
 	a.tune(&c) // first, since the limits that are being raised may hold up the registrations
+	a.inForce.setTuned(&c)
 	var refused error
 	if err := a.runner.Call(a.ctx, func(n *node.Node) { refused = n.Reload(c.Node) }); err != nil || refused != nil {
 		return fmt.Errorf("reload: %w", errors.Join(err, refused))
 	}
+	a.inForce.setNode(&c)
 	err := a.change(a.ctx, "", func(now time.Duration, s *local.State) error {
 		if c.Meta != nil {
 			s.SetMeta(now, c.Meta)
+			a.inForce.Node.Meta = c.Meta
 		}
 		s.DiscardOutput(c.DiscardOutput)
 		s.SetSkipped(c.SkippedServices)
+		a.inForce.Node.Agent.DiscardOutput, a.inForce.SkippedServices = c.DiscardOutput, c.SkippedServices
 		err := s.LoadConfigServices(now, c.Services, c.Checks)
+		if err == nil {
+			a.inForce.Services, a.inForce.Checks = c.Services, c.Checks
+		}
 		a.tellTokens(now, s)
 		return err
 	})
@@ -118,6 +126,7 @@ func (a *Agent) takeOver(c Reloaded) error {
 		return err
 	}
 	a.watches.replace(c.Watches)
+	a.inForce.Watches, a.inForce.Node.ConfigEntries = c.Watches, c.ConfigEntries
 	a.writeMissingEntries(c.ConfigEntries)
 	return nil
 }

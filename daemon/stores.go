@@ -24,9 +24,12 @@ func (a *Agent) openData() error {
 	if err := files.Explain(); err != nil {
 		return err
 	}
-	config, err := files.Read(raft.ID(a.id))
-	if err != nil {
-		return err
+	var config *raft.Configuration
+	var err error
+	if !a.cfg.inherited.restarted { // the operator has written the file for a start of all servers
+		if config, err = files.Read(raft.ID(a.id)); err != nil {
+			return err
+		}
 	}
 	a.cfg.Node.FormerLevel, err = a.data.FormerLevel()
 	if errors.Is(err, datadir.ErrFormerUnknown) {
@@ -88,7 +91,8 @@ func (a *Agent) openStores(others bool) (err error) {
 		return fmt.Errorf("remove peers.json: %w", recovery.Refusal(err))
 	}
 	if errors.Is(err, datadir.ErrIrreplaceable) {
-		return fmt.Errorf("%w. `snapshot salvage` saves what is readable. After that, %s", err, store.OnlyServerRemedy)
+		return fmt.Errorf("%w. The cause may be a disk fault, or that the files were copied from a running server. "+
+			"`snapshot salvage` saves what is readable. After that, %s", err, store.OnlyServerRemedy)
 	}
 	if err != nil {
 		return err

@@ -74,7 +74,7 @@ func (a *Agent) emptyIfAsked() error {
 }
 
 // Reopens tells, once Done is closed, that the agent has ended only to change its stores. The caller closes it, and
-// starts another in its place.
+// starts its Successor.
 func (a *Agent) Reopens() bool {
 	asked := errors.Is(a.Err(), node.ErrStartEmpty) || errors.Is(a.Err(), node.ErrDropState)
 	return !a.leaving.Load() && !a.failed.Load() && (a.reopens.Load() || asked)

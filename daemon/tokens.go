@@ -75,6 +75,14 @@ func openTokens(configured Tokens, path string) (*tokens, error) {
 	return t, nil
 }
 
+// openTokens goes on with the tokens of the former agent in this process, if there was one.
+func (a *Agent) openTokens() (err error) {
+	if a.tokens = a.cfg.inherited.tokens; a.tokens == nil {
+		a.tokens, err = openTokens(a.cfg.ACL.Tokens, a.cfg.ACL.TokensFile)
+	}
+	return err
+}
+
 func (t *tokens) merge() {
 	sum := t.configured
 	names := sum.names()

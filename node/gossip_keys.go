@@ -52,6 +52,14 @@ func (k *Keys) LANKeys() []string {
 	return k.lan.Keyring().List()
 }
 
+// Keyrings are the present keys of both pools; nil: that pool does not exist, or is not encrypted.
+func (k *Keys) Keyrings() (lan, wan *gossip.Keyring) {
+	if k.wan != nil {
+		wan = k.wan.Keyring()
+	}
+	return k.lan.Keyring(), wan
+}
+
 // ReplaceLANKeys gives this agent alone other keys for the LAN pool, which must be encrypted.
 func (n *Node) ReplaceLANKeys(ring *gossip.Keyring) {
 	n.begin()
@@ -84,10 +92,8 @@ const rpcPurpose = "server RPC, version 1"
 // LAN pool. Servers of all datacenters share those of the WAN pool. A new key is everywhere before an old one is
 // removed, so two agents always have one in common.
 func (k *Keys) publish(env Env) {
-	now := [2]*gossip.Keyring{k.lan.Keyring()}
-	if k.wan != nil {
-		now[1] = k.wan.Keyring()
-	}
+	var now [2]*gossip.Keyring
+	now[0], now[1] = k.Keyrings()
 	if now == k.published {
 		return
 	}

@@ -116,14 +116,30 @@ func Open(cfg Config) (*Store, error) {
 	return s, s.Reload(cfg)
 }
 
+// Clone returns a store with the certificates that are in use, and without Changed. It reads no file.
+func (s *Store) Clone() *Store {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &Store{doubts: make(chan struct{}, 1), cfg: s.cfg, enrolled: s.enrolled, own: s.own, clients: s.clients}
+	c.now.Store(s.now.Load())
+	return c
+}
+
 // Reload reads all files again. After an error everything stays as it was.
 func (s *Store) Reload(cfg Config) error { return s.change(func() { s.cfg = cfg }) }
 
 // Use takes over what a server gave to this client agent.
 func (s *Store) Use(e Enrolled) error { return s.change(func() { s.enrolled = e }) }
 
-// TrustClients takes certificates of an authority for those of client agents, and of nobody else.
+// TrustClients takes certificates of an authority for those of client agents, and of nobody else. Only another
+// authority makes it read the files again.
 func (s *Store) TrustClients(authority []byte) error {
+	s.mu.Lock()
+	same := bytes.Equal(s.clients, authority)
+	s.mu.Unlock()
+	if same {
+		return nil
+	}
 	return s.change(func() { s.clients = authority })
 }
 

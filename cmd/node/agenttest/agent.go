@@ -140,7 +140,7 @@ func (a *Agent) TryStart() error {
 		defer close(ended)
 		for p != nil {
 			reloadOnChange(files, p, rt.Agent.Log)
-			p = a.runUntil(ctx, p, rt.Agent)
+			p = a.runUntil(ctx, p, rt.Agent.Log)
 		}
 	}()
 	return nil
@@ -156,7 +156,7 @@ func reloadOnChange(files *config.Watcher, p *daemon.Agent, log hclog.Logger) {
 }
 
 // runUntil closes an agent when it has ended or is stopped. Like the program, it starts another if the agent asks for that.
-func (a *Agent) runUntil(stopped context.Context, p *daemon.Agent, c daemon.Config) (next *daemon.Agent) {
+func (a *Agent) runUntil(stopped context.Context, p *daemon.Agent, log hclog.Logger) (next *daemon.Agent) {
 	select {
 	case <-p.Done():
 	case <-stopped.Done():
@@ -164,15 +164,15 @@ func (a *Agent) runUntil(stopped context.Context, p *daemon.Agent, c daemon.Conf
 	a.disk.release()
 	a.machine.release()
 	if err := p.Close(); err != nil {
-		c.Log.Error("agent: failed to close", "error", err)
+		log.Error("agent: failed to close", "error", err)
 		return nil
 	}
 	if !p.Reopens() || stopped.Err() != nil {
 		return nil
 	}
-	next, err := daemon.Start(a.judged(c))
+	next, err := daemon.Start(a.judged(p.Successor()))
 	if err != nil {
-		c.Log.Error("agent: failed to start again", "error", err)
+		log.Error("agent: failed to start again", "error", err)
 		return nil
 	}
 	a.mu.Lock()

@@ -101,22 +101,21 @@ func (c *agentCommand) Run(args []string) int {
 			return 1
 		}
 	}
+	files := rt.Watcher()
+	rt.Agent.Log, rt.Agent.Reload = log, func() (daemon.Reloaded, error) { return readAgain(files, args, log) }
 	for {
-		code, reopens := c.runOnce(rt, args, signals, log, con)
-		if !reopens {
+		code, next := c.runOnce(rt, files, signals, con)
+		if next == nil {
 			return code
 		}
-		if again, _, err := config.Load(args); err == nil { // so that no reload is undone
-			rt = again
-		}
+		rt.Agent = *next
 	}
 }
 
-// runOnce runs an agent until it ends, and tells whether it has asked for another in its place.
-func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os.Signal, log hclog.Logger,
-	con *console) (code int, reopens bool) {
-	cfg, files := rt.Agent, rt.Watcher()
-	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(files, args, log) }
+// runOnce runs an agent until it ends. If that asks for another in its place, next is the configuration for it.
+func (c *agentCommand) runOnce(rt config.Runtime, files *config.Watcher, signals chan os.Signal,
+	con *console) (code int, next *daemon.Config) {
+	cfg, log := rt.Agent, rt.Agent.Log
 	p, err := daemon.Start(cfg)
 	if err != nil {
 		con.log.open()
@@ -124,7 +123,7 @@ func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os
 			c.ui.Error("==> " + line)
 		}
 		adviseOnFailure(rt, log, err)
-		return 1, false
+		return 1, nil
 	}
 	publishAddress(&cfg, log)
 	c.banner(cfg, p)
@@ -134,8 +133,9 @@ func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os
 	if code == reopen {
 		if err = p.Close(); err != nil {
 			log.Error("agent: failed to close", "error", err)
+			return 1, nil
 		}
-		return 1, err == nil
+		return 1, new(p.Successor())
 	}
 	if code != 0 {
 		// After a failure, some part may wait for a disk that never answers. All acknowledged writes are on it.
@@ -147,7 +147,7 @@ func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os
 		code = 1
 	}
 	log.Info("agent: Exit code", "code", code)
-	return code, false
+	return code, nil
 }
 
 // openLog returns the log. It goes to standard output, and to the places in the configuration.
@@ -217,7 +217,7 @@ func (c *agentCommand) banner(cfg daemon.Config, p *daemon.Agent) {
 const reopen = -1
 
 // serve reports when the agent is ready. It waits for a signal, or for the end of the agent, and returns the exit code.
-func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hclog.Logger) int {
+func serve(p *daemon.Agent, rt config.Runtime, signals chan os.Signal, log hclog.Logger) int {
 	starting := readiness(p, rt.Agent.Node.Server, log)
 	reload := func() error { return p.Reload(context.Background()) }
 	for {
@@ -239,6 +239,10 @@ func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hcl
 					err = reloading(reload)
 				} else {
 					err = reload() // systemd would take the end of a reported reload for readiness
+				}
+				if err != nil && p.Reopens() { // the restart has interrupted the reload, so the next agent repeats it
+					go func() { signals <- s }()
+					return reopen
 				}
 				if err != nil {
 					log.Error("agent: failed to reload", "error", err)
