@@ -112,6 +112,19 @@ func TestRepairOfConsulsSettings(t *testing.T) {
 	}
 }
 
+func TestTheCheckReplacesARevokedToken(t *testing.T) {
+	t.Parallel()
+	f, address := startFakeVault(t)
+	settings := inVaultAt(address, "")
+	settings["AuthMethod"] = object{"Type": "approle", "Params": object{"role_id": "role", "secret_id": "secret"}}
+	c := newCluster(t, Config{Datacenter: "dc1", Provider: Vault, Settings: settings}, nil)
+	a := c.authority(t)
+	p, _, err := c.keeper.configured(a.Config)
+	require.NoError(t, err)
+	f.change(func() { clear(f.tokens) })
+	require.NoError(t, p.probe(t.Context(), a))
+}
+
 func TestRepairOfANewCluster(t *testing.T) {
 	t.Parallel()
 	_, address := startFakeVault(t)

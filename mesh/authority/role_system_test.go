@@ -51,10 +51,11 @@ func (v realVault) get(path string) object { return v.call(http.MethodGet, path,
 
 func (v realVault) post(path string, body object) { v.call(http.MethodPost, path, body) }
 
-// approle returns settings that log in with a policy. Its secret ID is good for one login.
+// approle returns settings that log in with only one policy. Its secret ID is good for one login.
 func (v realVault) approle(name, policy string) object {
 	v.post("sys/policies/acl/"+name, object{"policy": policy})
-	v.post("auth/approle/role/"+name, object{"token_policies": name, "secret_id_num_uses": 1})
+	v.post("auth/approle/role/"+name, object{"token_policies": name, "token_no_default_policy": true,
+		"secret_id_num_uses": 1})
 	s := inVaultAt(v.address, "")
 	s["AuthMethod"] = object{"Type": "approle", "Params": object{
 		"role_id":   v.get("auth/approle/role/" + name + "/role-id")["role_id"],
@@ -130,6 +131,10 @@ func TestRolesInVault(t *testing.T) {
 		resp := c.keeper.Certify(t.Context(), &wire.SignLeaf{Signing: &wire.Signing{Subject: "web",
 			Request: requestFor(t, Service{TrustDomain(a.ID), "default", "dc1", "db"}.URI())}})
 		require.Contains(t, resp.Err, "other names")
+
+		// A check that Vault refuses does not cost the token, although no other login would succeed.
+		v.post("sys/policies/acl/"+name, object{"policy": `path "other" { capabilities = ["read"] }`})
+		c.finds(t, true, "auth/approle/login")
 
 		v.post("sys/policies/acl/"+name, object{"policy": signsIntermediate})
 		c.finds(t, false, "")

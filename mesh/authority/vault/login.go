@@ -199,17 +199,23 @@ func (c *Client) open(ctx context.Context) (session, error) {
 	return newSession(out.Auth.ClientToken, out.Auth.LeaseDuration, out.Auth.Renewable), nil
 }
 
-// forget drops a token that Vault refuses. The result tells whether another login may help.
-func (c *Client) forget(token string) bool {
-	if c.cfg.AuthMethod == nil {
-		return false
+// replace logs in again after Vault has refused a request. If that fails, the token stays, because Vault refuses a path
+// that the policy lacks in the same way as an unknown token.
+func (c *Client) replace(ctx context.Context, token string) error {
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
-	if c.session.token == token {
-		c.session = session{}
+	if c.session.token != token {
+		return nil
 	}
-	return true
+	next, err := c.open(ctx)
+	if err == nil {
+		c.take(next)
+	}
+	return err
 }
 
 // Tend renews the token if that is due, and tells why it could not.

@@ -44,12 +44,28 @@ func (c *Client) Sign(ctx context.Context, o Order) ([]byte, error) {
 
 // Probe is Sign that also chooses the role. It prefers ownRole, and never writes sharedRole.
 func (c *Client) Probe(ctx context.Context, o Order) ([]byte, error) {
+	cert, err := c.chooseRole(ctx, o)
+	if status(err) != http.StatusForbidden || c.cfg.AuthMethod == nil {
+		return cert, err
+	}
+	// Vault refuses both roles, so it may have forgotten the token.
+	token, err := c.login(ctx)
+	if err == nil {
+		err = c.replace(ctx, token)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.chooseRole(ctx, o)
+}
+
+func (c *Client) chooseRole(ctx context.Context, o Order) ([]byte, error) {
 	role := ownRole
 	cert, err := c.signAsOwn(ctx, o)
 	if status(err) != 0 {
 		ownErr := err
 		role = sharedRole
-		if cert, err = c.signAs(ctx, c.do, role, o); err != nil && status(ownErr) != http.StatusForbidden {
+		if cert, err = c.signAs(ctx, c.attempt, role, o); err != nil && status(ownErr) != http.StatusForbidden {
 			err = ownErr
 		}
 	}

@@ -81,34 +81,30 @@ func (e *Refusal) Error() string {
 	return fmt.Sprintf("Vault refuses %s: %s", e.Path, cmp.Or(strings.Join(e.Errors, "; "), http.StatusText(e.Status)))
 }
 
-// do sends a request about a mount, with a token. It logs in again if Vault has forgotten the token.
+// do sends a request about a mount, with a token. It logs in again if Vault may have forgotten the token.
 func (c *Client) do(ctx context.Context, at mount, method, path string, body, out any) error {
-	for again := true; ; again = false {
-		token, err := c.login(ctx)
-		if err != nil {
-			return err
-		}
-		err = c.send(ctx, token, at.namespace, method, path, body, out)
-		var refusal *Refusal
-		if !again || !errors.As(err, &refusal) || refusal.Status != http.StatusForbidden || !c.forget(token) {
-			return err
-		}
-	}
-}
-
-// attempt is do for a request that the policy may well refuse. It does not log in again while the token is valid,
-// because each login leaves a token in Vault, and may use up a secret ID.
-func (c *Client) attempt(ctx context.Context, at mount, method, path string, body, out any) error {
 	token, err := c.login(ctx)
 	if err != nil {
 		return err
 	}
 	err = c.send(ctx, token, at.namespace, method, path, body, out)
-	if status(err) != http.StatusForbidden ||
-		c.send(ctx, token, c.cfg.Namespace, http.MethodGet, "auth/token/lookup-self", nil, nil) == nil || !c.forget(token) {
+	if status(err) != http.StatusForbidden || c.cfg.AuthMethod == nil {
 		return err
 	}
-	return c.do(ctx, at, method, path, body, out)
+	if err := c.replace(ctx, token); err != nil {
+		return err
+	}
+	return c.attempt(ctx, at, method, path, body, out)
+}
+
+// attempt is do for a request that the policy may well refuse. A refusal causes no login, because each login leaves a
+// token in Vault, and may use up a secret ID.
+func (c *Client) attempt(ctx context.Context, at mount, method, path string, body, out any) error {
+	token, err := c.login(ctx)
+	if err != nil {
+		return err
+	}
+	return c.send(ctx, token, at.namespace, method, path, body, out)
 }
 
 // sender is do or attempt.
