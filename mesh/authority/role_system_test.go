@@ -4,6 +4,7 @@ package authority
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -112,6 +113,11 @@ func TestRolesInVault(t *testing.T) {
 	before := consuls()
 	rehearse("wide", signsIntermediate)
 	require.Equal(t, before, consuls())
+
+	// A server of concord.6 may become the leader, and cannot sign with Consul's settings.
+	mixed := Config{Datacenter: "dc1", Mixed: func(context.Context) bool { return true }}
+	newCluster(t, mixed, nil, asConsulSaves(a, v.approle("mixed", signsIntermediate))...).finds(t, false, "")
+	require.Equal(t, false, v.get(sharedRole)["use_csr_sans"])
 
 	for name, policy := range map[string]string{
 		"no-write": signsIntermediate + `path "` + ownRole + `" { capabilities = ["deny"] }`,
