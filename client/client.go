@@ -93,6 +93,10 @@ type following struct {
 	crowded bool    // it has joined a running stream, because the agent refused a further one
 }
 
+// catchUp is how long an answer with a lower index is held back. A reopened stream may have come to another agent, which
+// is about to get the newer result. A rebuilt cluster never will.
+const catchUp = time.Second
+
 // Follow is Watch without decoding. It ends with the first error of f.
 func (c *Client) Follow(ctx context.Context, path string, f func(Answer) error) error {
 	if !strings.HasPrefix(path, "/v1/") {
@@ -102,16 +106,27 @@ func (c *Client) Follow(ctx context.Context, path string, f func(Answer) error) 
 	hand := onlyNews(f)
 	c.add(r)
 	defer c.remove(r)
+	var a Answer
+	var index uint64          // of the last answer that was handed over
+	var held <-chan time.Time // ends the wait for an answer that is no older than that
 	for {
 		select {
-		case a := <-r.news:
-			if err := hand(a); err != nil {
-				return err
+		case a = <-r.news:
+			if a.Index < index {
+				if held == nil {
+					held = time.After(catchUp)
+				}
+				continue
 			}
+		case <-held:
 		case <-r.alone:
 			return c.poll(ctx, path, hand)
 		case <-ctx.Done():
 			return nil
+		}
+		index, held = a.Index, nil
+		if err := hand(a); err != nil {
+			return err
 		}
 	}
 }

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"math"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +23,8 @@ const (
 	spared = 4
 	// tidyInterval is the time between two calls of tidy, and the least age of the streams that it reopens.
 	tidyInterval = 10 * time.Second
+	// queuePatience is how long a request may wait until the transport dials for it.
+	queuePatience = 250 * time.Millisecond
 )
 
 // proxyStates are in no stream. An agent would refuse one with them, and warn in its log.
@@ -145,6 +149,27 @@ func (c *Client) join(s *stream, fresh []*following) bool {
 		}
 	}
 	return false
+}
+
+// whileQueued merges a stream with another if its request waits for a connection, as under MaxConnsPerHost. No stream
+// ends by itself, so none would become free. The caller stops the timer after the request.
+func (c *Client) whileQueued(ctx context.Context, s *stream) (context.Context, *time.Timer) {
+	timer := time.AfterFunc(math.MaxInt64, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, other := range slices.Backward(c.streams) {
+			if reads := append(other.live(), s.live()...); ctx.Err() == nil && other != s && cost(reads) <= capacity {
+				c.replace([]*stream{other, s}, reads)
+				return
+			}
+		}
+	})
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn:      func(string) { timer.Reset(queuePatience) },
+		DNSStart:     func(httptrace.DNSStartInfo) { timer.Stop() },
+		ConnectStart: func(_, _ string) { timer.Stop() },
+		GotConn:      func(httptrace.GotConnInfo) { timer.Stop() },
+	}), timer
 }
 
 // replace moves the reads of some streams to new ones, which take the place of the first. mu is held.

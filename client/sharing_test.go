@@ -1,12 +1,16 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/client"
 )
 
 func TestRunningWatchesStayWhileOthersComeAndGo(t *testing.T) {
@@ -106,4 +110,52 @@ func TestReadsBeyondTheLimitBecomeBlockingQueries(t *testing.T) {
 		a.requireCurrent(paths[:3]...)
 		require.Equal(t, 2, a.gets)
 	})
+}
+
+// A stream that is reopened may come to an agent that lags. Only a rebuilt cluster stays at a lower index.
+func TestReopenedStreamWaitsForALaggingAgent(t *testing.T) {
+	play(t, func(t *testing.T, a *playedAgent) {
+		a.value = 5
+		paths := a.watchAll("a", 2, time.Second)
+		for a.requests[paths[0]] == 1 {
+			a.pass(latency / 2)
+		}
+		a.value = 4
+		a.pass(500 * time.Millisecond)
+		require.Equal(t, "5", a.got[paths[0]])
+		a.change()
+		a.pass(2 * time.Second)
+		a.requireCurrent(paths...)
+
+		a.value = 0
+		a.change()
+		a.pass(2 * time.Second)
+		a.requireCurrent(paths...)
+	})
+}
+
+func TestWatchesShareTheOnlyConnectionOfTheTransport(t *testing.T) {
+	t.Parallel()
+	agent := start(t)
+	put(t, agent, "a", "1")
+	c := &client.Client{URL: agent.String(), HTTP: &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1}}}
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second) // before the periodic merge
+	defer cancel()
+	seen := make(chan struct{}, 8)
+	for _, watches := range []int{1, 1, 3} {
+		for range watches {
+			go c.Follow(ctx, "/v1/kv/a", func(client.Answer) error {
+				seen <- struct{}{}
+				return nil
+			})
+			time.Sleep(20 * time.Millisecond) // so that each opens a stream
+		}
+		for range watches {
+			select {
+			case <-seen:
+			case <-ctx.Done():
+				require.Fail(t, "a watch waits for a connection")
+			}
+		}
+	}
 }

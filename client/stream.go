@@ -106,7 +106,9 @@ func (c *Client) receive(ctx context.Context, s *stream, reads []*following) (be
 	defer cancel()
 	watchdog := time.AfterFunc(silence, cancel)
 	defer watchdog.Stop()
-	resp, err := c.send(ctx, http.MethodPost, "/v1/stream", bytes.NewReader(text))
+	traced, queued := c.whileQueued(ctx, s)
+	resp, err := c.send(traced, http.MethodPost, "/v1/stream", bytes.NewReader(text))
+	queued.Stop()
 	if err != nil {
 		return false, err
 	}
