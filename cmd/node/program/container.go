@@ -27,7 +27,7 @@ func inContainer(args []string) ([]string, error) {
 		args = args[1:]
 	}
 	if len(args) > 0 && args[0] == "probe" {
-		return args, aimProbe(folder, args[1:])
+		return aimProbe(folder, args)
 	}
 	if len(args) == 0 || args[0] != "agent" {
 		return args, nil

@@ -54,20 +54,25 @@ func apiURL(cfg *daemon.Config) string {
 }
 
 // aimProbe sets the environment so that probe asks the agent of this container, unless the user has named an address.
-func aimProbe(folder string, args []string) error {
+// It returns the arguments for probe.
+func aimProbe(folder string, args []string) ([]string, error) {
 	given := func(flag string, variables ...string) bool {
 		return slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, flag) }) ||
 			slices.ContainsFunc(variables, func(name string) bool { return os.Getenv(name) != "" })
 	}
 	address, _ := os.ReadFile(filepath.Join(folder, addressFile)) // without it, the default address is the best guess
 	if len(address) == 0 || given("-http-addr", "CONSUL_HTTP_ADDR") {
-		return nil
+		return args, nil
 	}
 	// Docker can pass HTTP_PROXY to every container, and only loopback addresses are exempt from it.
 	err := errors.Join(os.Setenv("CONSUL_HTTP_ADDR", string(address)), os.Setenv("NO_PROXY", "*"))
-	if given("-ca-", "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_HTTP_SSL", "CONSUL_HTTP_SSL_VERIFY") {
-		return err
+	// The agent's certificate need not name the address.
+	if !given("-ca-", "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_HTTP_SSL", "CONSUL_HTTP_SSL_VERIFY") {
+		err = errors.Join(err, os.Setenv("CONSUL_HTTP_SSL_VERIFY", "false"))
 	}
-	// The agent has bound this address, so the request stays on the host. Its certificate need not name the address.
-	return errors.Join(err, os.Setenv("CONSUL_HTTP_SSL_VERIFY", "false"))
+	// The agent needs no credentials for a probe, and whoever shares /dev/shm could have written the address.
+	for _, name := range []string{"CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH"} {
+		err = errors.Join(err, os.Unsetenv(name))
+	}
+	return append(slices.Clip(args), "-token=", "-token-file="), err
 }

@@ -180,3 +180,25 @@ func TestContainerProbe(t *testing.T) {
 	require.Equal(t, 1, probe("", "", "-http-addr", agent.URL), "a named address is verified")
 	require.Equal(t, 1, probe("", "true"))
 }
+
+// Whoever shares /dev/shm with the container can choose the saved address.
+func TestContainerProbeKeepsItsCredentials(t *testing.T) {
+	headers := make(chan http.Header, 1)
+	stranger := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		headers <- r.Header
+		w.Write([]byte("{}"))
+	}))
+	defer stranger.Close()
+	file := filepath.Join(image(t, map[string]string{addressFile: stranger.URL, "token": "secret"}), "token")
+	for _, c := range [][3]string{{"CONSUL_HTTP_TOKEN", "secret"}, {"CONSUL_HTTP_TOKEN_FILE", file},
+		{"CONSUL_HTTP_AUTH", "user:secret"}, {"CONSUL_HTTP_TOKEN", "", "-token=secret"},
+		{"CONSUL_HTTP_TOKEN", "", "-token-file=" + file}} {
+		for _, name := range []string{"CONSUL_HTTP_ADDR", "CONSUL_HTTP_SSL_VERIFY", "NO_PROXY"} {
+			t.Setenv(name, "")
+		}
+		t.Setenv(c[0], c[1])
+		require.Zero(t, run(new(clitest.UI), strings.Fields("probe "+c[2])), c)
+		sent := <-headers
+		require.Empty(t, sent.Get("X-Consul-Token")+sent.Get("Authorization"), c)
+	}
+}
