@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
 	"strings"
 
+	"concord/catalog/entry/entrytext"
 	"concord/daemon/watch"
 	"concord/internal/logging"
 	"concord/node/local"
@@ -236,7 +238,8 @@ func ServicesIn(paths []string) (out []map[string]any, warnings []string, err er
 
 // Section reads a section of files and folders, for a program that shares them with the agent. Inner keys have dots, as
 // in log.level. The first object of a list counts like a single object, and the others have an index, as in a[1].b.
-func Section(paths []string, name string) (map[string]any, error) {
+// A later block or file overrides an earlier one, but the keys in single must have the same value in all.
+func Section(paths []string, name string, single ...string) (map[string]any, error) {
 	o := options{files: paths}
 	sources, _, problems := o.sources()
 	out := map[string]any{}
@@ -244,7 +247,33 @@ func Section(paths []string, name string) (map[string]any, error) {
 		section, _ := find(s.values, name).(map[string]any)
 		spread("", section, out)
 	}
+	for _, key := range single {
+		for _, s := range sources {
+			written, _ := entrytext.Object(s.text) // its blocks are not merged; problems has the error
+			if overridden(written, name+"."+key, out[key]) {
+				return nil, fmt.Errorf("%s.%s %w", name, key, ErrSeveralValues)
+			}
+		}
+	}
 	return out, problems.orNil()
+}
+
+// ErrSeveralValues tells that repeated blocks or several files disagree about a key.
+var ErrSeveralValues = errors.New("has several values")
+
+// overridden tells whether any block has another value under a path than the final one.
+func overridden(v any, path string, final any) bool {
+	if path == "" {
+		return v != nil && v != "" && fmt.Sprint(v) != fmt.Sprint(final)
+	}
+	name, rest, _ := strings.Cut(path, ".")
+	switch v := sectionList(v).(type) {
+	case map[string]any:
+		return overridden(v[name], rest, final)
+	case []map[string]any:
+		return slices.ContainsFunc(v, func(block map[string]any) bool { return overridden(block, path, final) })
+	}
+	return false
 }
 
 func spread(above string, section, out map[string]any) {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -274,8 +275,10 @@ func backupFiles(fs *flag.FlagSet) error {
 	given := map[string]bool{}
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	paths := slices.Concat(*fs.Lookup("config-file").Value.(*list), *fs.Lookup("config-dir").Value.(*list))
-	values, err := config.Section(paths, "snapshot_agent")
-	if err != nil {
+	values, err := config.Section(paths, "snapshot_agent", destinationPath)
+	if errors.Is(err, config.ErrSeveralValues) {
+		return fmt.Errorf("%w: %s", err, oneDirectory)
+	} else if err != nil {
 		return err
 	}
 	if a, b := values["local_storage.path"], values[destinationPath]; a != nil && b != nil &&

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestBackupUsage(t *testing.T) {
 			"snapshot_agent.backup_destinations.aws_storage.s3_bucket is not " +
 				"supported: snapshots are saved in the directory local_storage.path\n"},
 		{`{"snapshot_agent": {"backup_destinations": {"local_storage": [{"path": "a"}, {"path": "b"}]}}}`, "",
-			"snapshot_agent.backup_destinations.local_storage[1].path is not supported: " + oneDirectory + "\n"},
+			"snapshot_agent.backup_destinations.local_storage.path has several values: " + oneDirectory + "\n"},
 		{`{"snapshot_agent": {"local_storage": {"path": "a"}, "backup_destinations": {"local_storage": [{"path": "b"}]}}}`,
 			"", "snapshot_agent.local_storage.path differs from the path in backup_destinations: " + oneDirectory + "\n"},
 		{`{"snapshot_agent": {"log": {"enable_syslog": true}}}`, "",
@@ -93,6 +94,23 @@ func TestBackupsRotate(t *testing.T) {
 	require.Equal(t, after, names())
 }
 
+// HCL merges repeated blocks, and so do several files. Neither may drop a destination.
+func TestBackupRefusesRepeatedDestinations(t *testing.T) {
+	t.Parallel()
+	const a, b = `local_storage { path = "a" }`, `local_storage { path = "b" }`
+	destinations := func(blocks string) string { return "snapshot_agent { backup_destinations { " + blocks + " } }\n" }
+	for _, files := range [][]string{{destinations(a + "\n" + b)}, {destinations(a) + destinations(b)},
+		{destinations(a), destinations(b)}} {
+		dir := t.TempDir()
+		for i, text := range files {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, strconv.Itoa(i)+".hcl"), []byte(text), 0o600))
+		}
+		code, _, errs := run(t, &agent{}, "", "snapshot", "agent", "-interval=0", "-config-dir="+dir)
+		require.Equal(t, 1, code, files)
+		require.Contains(t, errs, oneDirectory, files)
+	}
+}
+
 // Files for Consul Enterprise often spell out the defaults of features that they do not use.
 func TestBackupDestinations(t *testing.T) {
 	t.Parallel()
@@ -107,8 +125,9 @@ func TestBackupDestinations(t *testing.T) {
 				"aws_storage": [{"s3_bucket": "", "s3_key_prefix": "consul-snapshot"}], "google_storage": [{"bucket": ""}]}}}`,
 		"both.json": `{"snapshot_agent": {"local_storage": {"path": "DIR"}, "aws_storage": {"s3_key_prefix": "consul-snapshot"},
 			"backup_destinations": {"local_storage": [{"path": "DIR"}]}}}`,
-		"block.hcl": `snapshot_agent { backup_destinations { local_storage { path = "DIR" } } }`,
-		"list.hcl":  `snapshot_agent { backup_destinations { local_storage = [{ path = "DIR" }] } }`,
+		"overridden.hcl": `snapshot_agent { local_storage { path = "none" }, local_storage { path = "DIR" } }`,
+		"block.hcl":      `snapshot_agent { backup_destinations { local_storage { path = "DIR" } } }`,
+		"list.hcl":       `snapshot_agent { backup_destinations { local_storage = [{ path = "DIR" }] } }`,
 	} {
 		dir, file := t.TempDir(), filepath.Join(t.TempDir(), name)
 		require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(text, "DIR", filepath.ToSlash(dir))), 0o600))
