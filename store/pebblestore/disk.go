@@ -20,6 +20,7 @@ import (
 // A store that has failed writes no more, so that its directory may be opened again.
 type disk struct {
 	vfs.FS
+	files    *openFiles // the same file system
 	s        *pebbleStore
 	writes   atomic.Int64 // in progress
 	lock     io.Closer

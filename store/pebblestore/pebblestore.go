@@ -133,7 +133,8 @@ func asStore(s *pebbleStore, err error) (Store, error) {
 func openStore(dir string, o Options) (*pebbleStore, error) {
 	o = o.withDefaults()
 	s := &pebbleStore{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
-	s.disk, s.dir, s.spilling, s.onDamage = &disk{FS: o.FS, s: s}, dir, o.spilling, o.OnDamage
+	files := &openFiles{FS: o.FS}
+	s.disk, s.dir, s.spilling, s.onDamage = &disk{FS: files, files: files, s: s}, dir, o.spilling, o.OnDamage
 	s.fileSize = fileSizeOn(o.DiskSize)
 	cache := pebble.NewCache(o.CacheSize)
 	defer cache.Unref()
@@ -247,6 +248,9 @@ func (s *pebbleStore) Close() error {
 	err := s.failure()
 	if !isClosed(s.broken) {
 		err = errors.Join(err, s.await(func() error { return errors.Join(s.closeSnapshots(), s.db.Close()) }))
+	}
+	if isClosed(s.broken) && s.disk.writes.Load() == 0 { // the closing of a file may wait for a write that hangs
+		s.disk.files.closeAll()
 	}
 	return errors.Join(err, s.disk.unlock())
 }
