@@ -246,13 +246,6 @@ func unopened(err error) error {
 	return nil
 }
 
-// diskFailed ends the process: a server must not go on with a disk that failed.
-func (a *Agent) diskFailed(err error) {
-	a.noteDamage(err)
-	a.log.Error("agent: the disk failed, stopping", "error", err)
-	a.fail()
-}
-
 func (a *Agent) openNode() error {
 	cfg := a.cfg.Node
 	cfg.ID, cfg.Address, cfg.Admit = a.id, a.cfg.Advertise.String(), a.admit
@@ -483,7 +476,10 @@ func (a *Agent) Close() error {
 	a.cancel()
 	var errs []error
 	for i := len(a.closers) - 1; i >= 0; i-- {
-		errs = append(errs, a.closers[i]())
+		// A client that is too slow for the orderly end loses its connection. That must not prevent the next start.
+		if err := a.closers[i](); !a.Reopens() || !errors.Is(err, context.DeadlineExceeded) {
+			errs = append(errs, err)
+		}
 	}
 	a.closers = nil
 	if a.disk != nil && a.runner == nil {

@@ -48,6 +48,16 @@ func (a *Agent) isWhole() bool {
 	return log.LastIndex >= max(1, log.HardState.Admission.Index) && a.disk.Machine.Index() >= log.Meta.Index
 }
 
+// diskFailed ends the process: a server must not go on with a disk that failed.
+func (a *Agent) diskFailed(err error) {
+	if errors.Is(a.Err(), node.ErrDropState) && store.IsFull(err) { // the last flush of a state that is about to be deleted
+		return
+	}
+	a.noteDamage(err)
+	a.log.Error("agent: the disk failed, stopping", "error", err)
+	a.fail()
+}
+
 // noteDamage makes the next start set the state aside, if an error says that it is unusable.
 func (a *Agent) noteDamage(why error) {
 	if a.data == nil || !errors.Is(why, store.ErrDamaged) {
