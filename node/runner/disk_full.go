@@ -80,13 +80,19 @@ func (v Volume) ExplainStart(dir string, err error) error {
 // Fits implements machine.Limited. A snapshot that waited for space would hold up the log, and so the deletion that
 // makes the next one smaller. It may take as much of the reserve as a compaction.
 func (s *diskStores) Fits(fresh store.Store, bytes int) bool {
+	// Files have indexes, and take whole blocks.
+	written := func(bytes int64) int64 { return bytes + bytes/8 }
 	unflushed := func(st store.Store) int64 { return st.(store.OnDisk).Usage().Unflushed }
-	fits := func() bool {
-		needed := int64(bytes) + unflushed(fresh) + unflushed(*s.current.Load())
+	fits := func(more, keptFiles int64) bool {
+		needed := written(more+unflushed(fresh)) + unflushed(*s.current.Load())
 		disk := s.volume.reserve.refill()
-		return disk.Total == 0 || disk.Free-needed >= disk.Reserve/reserveFiles*keptFromCompaction
+		return disk.Total == 0 || disk.Free-needed >= disk.Reserve/reserveFiles*keptFiles
 	}
-	return fits() || unflushed(fresh) > 0 && fresh.Flush() == nil && fits() // files are compressed
+	if fits(int64(bytes), keptFromCompaction) {
+		return true
+	}
+	// Files are compressed, so a flush may make room. But the log may have taken the room for that flush since the last chunk.
+	return unflushed(fresh) > 0 && fits(0, keptFromFlush) && fresh.Flush() == nil && fits(int64(bytes), keptFromCompaction)
 }
 
 // Discard implements machine.Limited.
