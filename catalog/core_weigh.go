@@ -30,9 +30,14 @@ type Weight struct {
 	Growth Growth
 	// Written is the size of the rows that it writes, and Recorded that of its rows in the history.
 	Written, Recorded uint64
+	// Freed is by how much it shrinks the data. From ManyFreed on, it may be any amount more.
+	Freed uint64
 	// Denial is the result if its client may not give it.
 	Denial *Result
 }
+
+// ManyFreed bounds the scan of a deleted range.
+const ManyFreed = 8 << 20
 
 // Weighing applies a command without keeping its changes: *Weight. So no kind of command needs a rule to be refused
 // when it adds data. Only a leader that is short of space asks that, and itself alone. So a Weighing is in no message.
@@ -60,6 +65,7 @@ func (q *Weighing) run(r *reader) Answer {
 		cmd = g.Command
 	}
 	w := a.weight(s.stage)
+	w.Freed = uint64(max(0, s.inRanges-s.grown))
 	switch {
 	case result.IsDenial():
 		w.Growth, w.Denial = Keeps, &result
@@ -135,12 +141,13 @@ func (r *reader) addsOnlyChecks(c *Register) bool {
 	return known != nil && (c.Check != nil || len(c.Checks) > 0)
 }
 
-// scale is a stage that adds up by how much its writes enlarge the data. A deleted range counts as empty, because its
-// size would take a scan.
+// scale is a stage that adds up by how much its writes enlarge the data. For that a deleted range counts as empty,
+// because only a part of it is scanned.
 type scale struct {
 	*stage
-	grown   int
-	deleted bool
+	grown    int
+	deleted  bool
+	inRanges int // bytes of the deleted ranges, up to about ManyFreed
 }
 
 // rowSlack is by how much a row may grow without more data, because its indexes and times have no fixed length.
@@ -168,7 +175,13 @@ func (s *scale) Delete(k []byte) error {
 }
 
 func (s *scale) DeleteRange(lo, hi []byte) error {
-	s.deleted = s.deleted || isData(lo)
+	if isData(lo) {
+		s.deleted = true
+		_ = s.Scan(lo, hi, func(k, value []byte) bool { // a damaged range can still be deleted
+			s.inRanges += len(k) + len(value)
+			return s.inRanges < ManyFreed
+		})
+	}
 	return s.stage.DeleteRange(lo, hi)
 }
 

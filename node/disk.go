@@ -150,6 +150,10 @@ func FetchFrom(l *raftlog.Log, m *machine.Machine, t FetchTask) *FetchDone {
 		d.Meta, d.Err = m.CheckSpare()
 		return d
 	}
+	if t.Close != "" {
+		m.CloseSnapshot(t.Close)
+		return d
+	}
 	if r := t.Log; r != nil {
 		d.Entries, d.Err = l.Entries(r.Lo, r.Hi, r.MaxBytes)
 		return d

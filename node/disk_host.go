@@ -53,11 +53,12 @@ func (s *server) diskFacts() *disks.Facts {
 	*f = disks.Facts{Now: s.n.now, Leads: s.leads(), Term: s.term, Raft: s.raft.Status(), Terms: s.raft,
 		Answering: f.Answering[:0], Config: s.config, Members: s.members(), Applied: s.applied,
 		Writing: len(s.log.Pending) > 0, Stateless: s.repair.IsStateless(), Disk: s.space.Disk(),
-		Refusing: s.space.IsRefusing(),
+		Refusing: s.space.IsRefusing(), RunningOut: s.space.IsRunningOut(s.committedBytes),
+		Shortfall: s.space.Shortfall(), LogMemory: int64(s.raft.LogMemory()),
 		Leader: disks.Leader{ID: s.leader, Level: s.levelOf(s.leader), HasAddress: s.leaderAddr() != "",
 			Heard: s.hasLeader(), Stuck: s.reportedTrouble(s.checkups.of(s.leader)).IsStuck()},
 		Settings: disks.Settings{TrailingLogs: cfg.TrailingLogs, ElectionTimeout: cfg.Raft.ElectionTimeout,
-			MaxSilence: s.maxSilence(), CheckupInterval: checkupInterval, SetAside: cfg.SetAside, SpareState: cfg.SpareState}}
+			CheckupInterval: checkupInterval, SetAside: cfg.SetAside, SpareState: cfg.SpareState}}
 	for _, follower := range f.Raft.Followers {
 		if s.answers(follower) {
 			f.Answering = append(f.Answering, follower.ID)
@@ -74,7 +75,8 @@ func (s *server) members() disks.Members {
 		members = append(members, disks.Member{ID: v.ID, Self: v.ID == s.n.cfg.Raft.ID, Voter: v.Suffrage == raft.Voter,
 			Asked: p.asked, Missed: p.missed, Responds: p.responds(s.n.now), Steady: p.heard > p.since, Answered: p.answered,
 			Damaged: p.condition.Damaged, Verification: p.condition.Verification,
-			Wait: max(p.condition.DiskWait, p.condition.ApplyWait), Match: p.match, Owes: p.owes})
+			Wait: max(p.condition.DiskWait, p.condition.ApplyWait), Match: p.match, Owes: p.owes,
+			Behind: p.cutOff || s.isAiling(p), Exhausted: disks.IsExhausted(p.condition.Space)})
 	}
 	s.facts.Members = members
 	return members
@@ -118,6 +120,8 @@ func (s *server) carryOutOne(effect disks.Effect) {
 		n.log([...]Level{disks.Info: Info, disks.Warn: Warn, disks.Error: Error}[e.Level], e.Component, e.Message, e.Args...)
 	case disks.Flush:
 		n.env.Apply(ApplyTask{Flush: true, Sending: e.Sending})
+	case disks.CloseSnapshot:
+		n.env.Fetch(FetchTask{Close: e.ID})
 	case disks.ReadTerm:
 		n.env.Fetch(FetchTask{Log: &raft.LogRead{For: n.cfg.Raft.ID, Lo: e.Index, Hi: e.Index, MaxBytes: 1}})
 	case disks.Compact:

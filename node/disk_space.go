@@ -3,6 +3,7 @@ package node
 import (
 	"concord/catalog"
 	"concord/node/disks"
+	"concord/raft"
 	"concord/wire"
 )
 
@@ -40,6 +41,27 @@ func (s *server) reviewSpace() {
 			disks.History{MaxBytes: h.maxBytes, KeyBytes: h.keyBytes,
 				Awaited: s.proposals.awaitsSpaceFor(disks.HistoryPatience)}))
 	}
-	s.carryOut(s.space.HandOver(now, s.members(), room))
+	s.carryOut(s.space.HandOver(now, s.members()))
 	s.carryOut(s.space.AskVoters(now, s.members(), s.proposals.awaitsSpaceFor(0)))
+}
+
+// declinesForSpace tells whether a follower keeps what is left of its disk from some entries. Otherwise it counts them.
+func (s *server) declinesForSpace(entries []raft.Entry) bool {
+	// The first conditions spare each append the collection of facts.
+	if (s.space.IsRunningOut(s.committedBytes) || s.repair.IsStateless()) && disks.SparesDisk(s.diskFacts()) {
+		return true
+	}
+	s.space.OnAppended(bytesOf(entries))
+	return false
+}
+
+// declinesChunk tells whether a follower has no room for a snapshot. An applier that waits for space would never get to the
+// chunk, and report that. Only the deletion of the state frees such an applier.
+func (s *server) declinesChunk(m *raft.Message) bool {
+	if !s.repair.LacksRoom(s.n.now, s.term) && !s.repair.IsMissing() && m.Term == s.term && m.Snapshot != nil &&
+		s.troubleIn(&wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s), Space: s.n.Space()}, 0) == diskFull {
+		s.repair.OnChunkFailed(s.n.now)
+		s.carryOut(s.repair.OnNoRoom(s.diskFacts(), &raft.ChunkWrite{Leader: m.Term, Meta: *m.Snapshot}))
+	}
+	return s.repair.LacksRoom(s.n.now, s.term)
 }

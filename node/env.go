@@ -214,6 +214,8 @@ type FetchTask struct {
 	Log   *raft.LogRead
 	Chunk *raft.ChunkRead
 	Spare bool
+	// Close asks to close the snapshot that is open for a follower, in place of a read.
+	Close raft.ID
 }
 
 // FetchDone answers a FetchTask.

@@ -343,6 +343,9 @@ func (s *server) onFetched(d *FetchDone) {
 		s.onSpareChecked(d)
 		return
 	}
+	if d.Task.Close != "" {
+		return
+	}
 	if r := d.Task.Log; r != nil && r.For == s.n.cfg.Raft.ID {
 		s.carryOut(s.compact.OnTermRead(d.Entries, d.Err))
 		return
@@ -351,7 +354,7 @@ func (s *server) onFetched(d *FetchDone) {
 		s.raft.LogRead(s.n.now, *r, d.Entries, d.Err)
 		return
 	}
-	s.compact.OnChunkRead(s.n.now, d.Task.Chunk.For)
+	s.compact.OnChunkRead(s.n.now, d.Task.Chunk.For, len(d.Task.Chunk.Cursor) == 0)
 	s.raft.ChunkRead(s.n.now, *d.Task.Chunk, d.Meta, d.Data, d.Next, d.Done, d.Err)
 }
 

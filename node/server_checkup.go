@@ -27,6 +27,7 @@ type checkup struct {
 	fresh     time.Duration // when its state had all commits; 0: unknown
 	left      bool
 	hasLeader bool
+	cutOff    bool          // it has reported no leader, although this server had one
 	follows   time.Duration // since when it has reported a leader
 
 	// The longest wait for its disk that it has reported lately, and when it last reported one of that order.
@@ -144,7 +145,7 @@ func (k *checkups) ask(id raft.ID) {
 
 // check asks a server how it is, and calls done when the result is noted.
 func (k *checkups) check(id raft.ID, p *checkup, done func()) {
-	n, addr, asked := k.s.n, k.s.addrs[id], k.s.n.now
+	n, addr, asked, leader := k.s.n, k.s.addrs[id], k.s.n.now, k.s.leader
 	if addr == "" {
 		done()
 		return
@@ -152,6 +153,7 @@ func (k *checkups) check(id raft.ID, p *checkup, done func()) {
 	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
 		if p.missed = !isFrom(resp, id); !p.missed {
 			p.note(asked, n.now, n.cfg.Raft.HeartbeatInterval, resp)
+			p.cutOff = !p.hasLeader && leader != "" && leader == k.s.leader
 			if k.s.space.OnReport(id, p.condition.Space, k.s.leader, k.s.leads()) {
 				k.s.reviewSpace()
 			}

@@ -14,13 +14,13 @@ import (
 
 // This file judges servers by their checkups: which of them count for the failure tolerance, and which may lead next.
 
-// diskFull is the trouble of a server that is stuck because it waits for space.
+// diskFull is the trouble of a server that is stuck because it waits for space, or takes no entries for lack of it.
 const diskFull autopilot.Trouble = "its disk is full"
 
 // troubleIn judges a server by its own account.
 func (s *server) troubleIn(c *wire.Condition, age time.Duration) autopilot.Trouble {
 	switch {
-	case max(c.DiskWait, c.ApplyWait) >= s.maxSilence() && disks.IsExhausted(c.Space):
+	case (max(c.DiskWait, c.ApplyWait) >= s.maxSilence() || age >= forward.MaxAge) && disks.IsExhausted(c.Space):
 		return diskFull
 	case c.DiskWait >= s.maxSilence():
 		return autopilot.DiskStuck

@@ -123,13 +123,14 @@ func tooManyWrites() *wire.Response {
 	return &wire.Response{Code: wire.Busy, Err: "too many writes are waiting to be committed, try again"}
 }
 
-// declines reports whether a follower ignores a message, because its applier is too far behind for more entries. The
-// leader sends them again, as after any loss. Until then they take none of this server's memory.
+// declines reports whether a follower ignores a message, because its applier is too far behind for more entries, or its
+// disk is too full. The leader sends them again, as after any loss. Until then they take none of this server's memory.
 func (s *server) declines(m *raft.Message) bool {
 	if m.Type == raft.MsgSnapshot {
-		return s.repair.LacksRoom(s.n.now, s.term)
+		return s.declinesChunk(m)
 	}
-	return len(m.Entries) > 0 && (s.committedBytes > s.n.cfg.Bounds.CommittedBytes || s.declinesForRepair(m))
+	return len(m.Entries) > 0 &&
+		(s.committedBytes > s.n.cfg.Bounds.CommittedBytes || s.declinesForRepair(m) || s.declinesForSpace(m.Entries))
 }
 
 func bytesOf(entries []raft.Entry) (size int) {

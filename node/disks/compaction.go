@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/catalog"
 	"concord/raft"
 	"concord/raft/progress"
 	"concord/replica/logwriter"
@@ -30,6 +31,7 @@ type Compaction struct {
 type openSnapshot struct {
 	readAt time.Duration
 	idle   bool
+	freed  int64 // by the deletions since it was opened
 }
 
 // FlushPolicy says when a flush is due: after Bytes, or after Entries if the last flush began Interval ago.
@@ -66,9 +68,24 @@ func (c *Compaction) OnCommitted(entries []raft.Entry) {
 // OnInstalled takes a snapshot that has replaced the state.
 func (c *Compaction) OnInstalled(durable raft.SnapshotMeta) { c.bytes, c.durable = 0, durable }
 
-// OnChunkRead notes that a follower's snapshot is open, and in use.
-func (c *Compaction) OnChunkRead(now time.Duration, follower raft.ID) {
-	c.open[follower] = openSnapshot{readAt: now}
+// OnChunkRead notes that a follower's snapshot is open, and in use. The first chunk has opened a new snapshot.
+func (c *Compaction) OnChunkRead(now time.Duration, follower raft.ID, first bool) {
+	o := openSnapshot{readAt: now}
+	if !first {
+		o.freed = c.open[follower].freed
+	}
+	c.open[follower] = o
+}
+
+// OnFreed takes catalog.Weight.Freed of a command. The open snapshots keep that much on the disk.
+func (c *Compaction) OnFreed(bytes uint64) {
+	if bytes >= catalog.ManyFreed {
+		bytes = 1 << 40
+	}
+	for id, o := range c.open {
+		o.freed += int64(bytes)
+		c.open[id] = o
+	}
 }
 
 // IsFlushing tells whether a Flush is under way.
@@ -92,7 +109,8 @@ func (c *Compaction) Flush(f *Facts) []Effect {
 		if o := c.open[id]; o.idle {
 			delete(c.open, id)
 		} else {
-			c.open[id] = openSnapshot{o.readAt, true}
+			o.idle = true
+			c.open[id] = o
 		}
 	}
 	return []Effect{Flush{c.sending(f)}}
@@ -105,15 +123,28 @@ func (c *Compaction) DropApplied(f *Facts) []Effect {
 }
 
 // Shrink keeps the log at about an eighth of the reserve while the disk is short of space. It follows each measurement.
-func (c *Compaction) Shrink(f *Facts) []Effect {
+func (c *Compaction) Shrink(f *Facts) (effects []Effect) {
 	switch {
 	case !f.Disk.isShort() || f.Stateless:
+		return nil
 	case !c.flushing && (c.bytes >= int(f.Disk.Reserve/8) || len(c.unwanted(f)) > 0):
-		return c.Flush(f)
+		effects = c.Flush(f)
 	case c.awaitsTerm == nil && !f.Writing: // a follower may have caught up, or a flush may wait for the log's space
-		return c.trim(f, 0)
+		effects = c.trim(f, 0)
 	}
-	return nil
+	return append(effects, c.closeCostly(f)...)
+}
+
+// closeCostly closes the snapshots that take the room of writes. Without the log after it, a snapshot would be of no use.
+func (c *Compaction) closeCostly(f *Facts) (effects []Effect) {
+	for _, follower := range f.Raft.Followers {
+		if _, open := c.open[follower.ID]; open && !isNeeded(f, follower.ID) && c.takesRoom(f, follower) {
+			delete(c.open, follower.ID)
+			effects = append(effects, Log{Warn, "raft", "beginning a follower's snapshot anew, because writes need the " +
+				"space that it holds", []any{"server", NameOf(follower.ID)}}, CloseSnapshot{follower.ID})
+		}
+	}
+	return effects
 }
 
 // OnFlushed compacts the log up to the state that is now durable, but keeps some trailing entries.
@@ -124,7 +155,7 @@ func (c *Compaction) OnFlushed(f *Facts, durable raft.SnapshotMeta) (effects []E
 	case c.dropsAll && durable.Index >= f.Raft.FirstIndex:
 		effects = []Effect{Compact{durable}}
 	case f.Disk.isShort():
-		effects = c.trim(f, 0)
+		effects = append(c.trim(f, 0), c.closeCostly(f)...)
 	default:
 		effects = c.trim(f, c.trailing(f.TrailingLogs))
 	}
@@ -201,19 +232,32 @@ func (c *Compaction) unwanted(f *Facts) []raft.ID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.open)), func(id raft.ID) bool { return slices.Contains(sending, id) })
 }
 
-// awaited are the followers for which entries and snapshots are kept. A follower with a full disk responds but takes
-// nothing, and must not fill the leader's disk too.
+// awaited are the followers for which entries and snapshots are kept. A leader that is short of space gives up
+// on a follower that takes nothing, or takes the room of writes, unless the quorum needs that follower.
 func (c *Compaction) awaited(f *Facts) []raft.FollowerStatus {
 	if !f.Disk.isShort() {
 		return f.Raft.Followers
 	}
 	return slices.DeleteFunc(slices.Clone(f.Raft.Followers), func(follower raft.FollowerStatus) bool {
-		return c.takesNothing(f, follower)
+		return !isNeeded(f, follower.ID) && (c.takesNothing(f, follower) || c.takesRoom(f, follower))
 	})
 }
 
-// takesNothing tells whether the leader gives up on a follower. The follower may only be restarting, or have a thin
-// link. So the leader waits, but the fuller its own disk is, the shorter.
+// isNeeded tells whether nothing commits unless this follower, or another follower that is behind, catches up.
+func isNeeded(f *Facts, id raft.ID) bool {
+	others := func(m Member) bool { return m.ID != id && m.keepsUp() }
+	return f.Members.of(id).Voter && !f.Members.areQuorum(others)
+}
+
+// takesRoom tells whether the log and the deleted data that are kept for a follower have brought the leader down to its
+// reserve, or are all that stands in the way of new data. A short disk has an eighth of the reserve for its log anyway.
+func (c *Compaction) takesRoom(f *Facts, follower raft.FollowerStatus) bool {
+	kept := c.open[follower.ID].freed + c.sizes.after(max(follower.Match, follower.Snapshot, f.Raft.FirstIndex-1))
+	return kept > f.Disk.Reserve/8 && (f.Disk.Free < f.Disk.Reserve || 0 < f.Shortfall && f.Shortfall <= kept)
+}
+
+// takesNothing tells whether a follower has stopped to take entries or chunks, as one with a full disk does. It may only
+// be restarting, or have a thin link. So the leader waits while it has room for new data.
 func (c *Compaction) takesNothing(f *Facts, follower raft.FollowerStatus) bool {
 	m := f.Members.of(follower.ID)
 	var idle time.Duration
@@ -222,13 +266,7 @@ func (c *Compaction) takesNothing(f *Facts, follower raft.FollowerStatus) bool {
 	} else if m.Owes != 0 && m.Match == follower.Match {
 		idle = f.Now - m.Owes
 	}
-	switch {
-	case m.Wait >= SpaceRetry:
-		return true
-	case f.Disk.Free < f.Disk.Reserve:
-		return idle > f.MaxSilence || !slices.Contains(f.Answering, follower.ID)
-	}
-	return idle >= SpaceRetry && (f.Refusing || f.Disk.Room() < 0)
+	return m.Wait >= SpaceRetry || idle >= SpaceRetry && (f.Refusing || f.Disk.Room() < 0)
 }
 
 // logSizes knows how many bytes the log has between recent flushes. Entries from before the start count as empty.
@@ -252,4 +290,14 @@ func (l *logSizes) flushed(index, first uint64) {
 		}
 		l.flushes = l.flushes[1:]
 	}
+}
+
+// after is at least how many bytes the log has between an index and the last flush.
+func (l *logSizes) after(index uint64) int64 {
+	for _, flush := range l.flushes {
+		if flush.index >= index {
+			return l.flushes[len(l.flushes)-1].total - flush.total
+		}
+	}
+	return 0
 }

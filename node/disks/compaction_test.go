@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/catalog"
 	"concord/raft"
 	"concord/raft/progress"
 	"concord/replica/logwriter"
@@ -126,7 +127,7 @@ func TestWhomAShortLeaderGivesUp(t *testing.T) {
 		"full, and it may restart":       {full, SpaceRetry - 1, 0, 500},
 		"full, and it takes nothing":     {full, SpaceRetry, 0, 1000},
 		"in the reserve, and it is slow": {inReserve, time.Second, 0, 500},
-		"in the reserve, and it idles":   {inReserve, time.Second + 1, 0, 1000},
+		"in the reserve, and it idles":   {inReserve, SpaceRetry, 0, 1000},
 	} {
 		f := leader(func(f *Facts) {
 			f.Disk, f.Raft.Followers[0].Match = withRoom(x.room), 500
@@ -135,6 +136,44 @@ func TestWhomAShortLeaderGivesUp(t *testing.T) {
 		c := NewCompaction(upTo(0))
 		require.Equal(t, []Effect{Compact{upTo(x.want)}}, c.OnFlushed(f, upTo(1000)), name)
 		require.EqualValues(t, "b", f.Raft.Followers[0].ID, "the facts stay as they are")
+	}
+}
+
+// Follower b takes a snapshot at index 500, and has just read a chunk.
+func TestACatchUpNeverTakesTheRoomOfWrites(t *testing.T) {
+	t.Parallel()
+	const little, much, inReserve = reserve / 8, reserve, -margin - 1
+	for name, x := range map[string]struct {
+		room, log int64
+		freed     uint64
+		change    func(*Facts)
+		givesUp   bool
+	}{
+		"new data has room":                    {room: reserve / 4, log: much},
+		"its log keeps new data out":           {room: -1, log: much, givesUp: true},
+		"its snapshot keeps new data out":      {room: 0, freed: catalog.ManyFreed, givesUp: true},
+		"the disks are full without it":        {room: -much, log: much},
+		"it has taken the margin":              {room: inReserve, log: little + 1, givesUp: true},
+		"another program has taken that":       {room: inReserve, log: little},
+		"the quorum needs it":                  {room: inReserve, log: much, change: silentC},
+		"the other follower catches up too":    {room: inReserve, log: much, change: func(f *Facts) { f.Members[2].Behind = true }},
+		"the quorum needs it, and it is stuck": {room: inReserve, change: func(f *Facts) { silentC(f); f.Members[1].Wait = time.Hour }},
+		"it has no vote":                       {room: inReserve, log: much, change: func(f *Facts) { f.Members[1].Voter = false }, givesUp: true},
+	} {
+		f := leader(func(f *Facts) {
+			f.Disk, f.Shortfall = withRoom(x.room), reserve/4-x.room
+			f.Raft.Followers[0].State, f.Raft.Followers[0].Snapshot, f.Raft.Followers[0].Match = progress.Snapshot, 500, 3
+		}, x.change)
+		c := NewCompaction(upTo(1000))
+		c.sizes = logSizes{total: much + x.log, flushes: []flushPoint{{400, 0}, {500, much}}}
+		c.OnChunkRead(now, "b", true)
+		c.OnFreed(x.freed)
+		c.OnChunkRead(now, "b", false)
+		want := []Effect{Compact{upTo(500)}}
+		if x.givesUp {
+			want = []Effect{Compact{upTo(1000)}, CloseSnapshot{"b"}}
+		}
+		require.Equal(t, want, quiet(c.OnFlushed(f, upTo(1000))), name)
 	}
 }
 
@@ -160,7 +199,7 @@ func TestWhatAMeasurementShrinks(t *testing.T) {
 func TestASnapshotStaysOpenUntilTheSecondFlushAfterItsEnd(t *testing.T) {
 	t.Parallel()
 	c := NewCompaction(upTo(0))
-	c.OnChunkRead(now, "b")
+	c.OnChunkRead(now, "b", true)
 	sending := leader(func(f *Facts) { f.Raft.Followers[0].State = progress.Snapshot })
 	require.Equal(t, []Effect{Flush{[]raft.ID{"b"}}}, c.Flush(sending))
 	for range 2 {

@@ -17,6 +17,8 @@ type (
 	// Flush makes the state durable, and closes the open snapshots of all followers but Sending. Compaction.OnFlushed
 	// takes the result.
 	Flush struct{ Sending []raft.ID }
+	// CloseSnapshot closes a follower's open snapshot at once. Raft then begins a new snapshot.
+	CloseSnapshot struct{ ID raft.ID }
 	// ReadTerm reads an entry from the log on disk, for Compaction.OnTermRead.
 	ReadTerm struct{ Index uint64 }
 	// Compact drops the log up to an entry, and tells Raft once that is durable.
@@ -57,22 +59,23 @@ type (
 	LimitHistory struct{ Limit uint64 }
 )
 
-func (Log) isEffect()          {}
-func (Flush) isEffect()        {}
-func (ReadTerm) isEffect()     {}
-func (Compact) isEffect()      {}
-func (DropApplied) isEffect()  {}
-func (RewriteLog) isEffect()   {}
-func (SetStateless) isEffect() {}
-func (HandOver) isEffect()     {}
-func (Promote) isEffect()      {}
-func (CheckSpare) isEffect()   {}
-func (InstallSpare) isEffect() {}
-func (AskLeader) isEffect()    {}
-func (AskVoter) isEffect()     {}
-func (Stop) isEffect()         {}
-func (Checkup) isEffect()      {}
-func (LimitHistory) isEffect() {}
+func (Log) isEffect()           {}
+func (Flush) isEffect()         {}
+func (CloseSnapshot) isEffect() {}
+func (ReadTerm) isEffect()      {}
+func (Compact) isEffect()       {}
+func (DropApplied) isEffect()   {}
+func (RewriteLog) isEffect()    {}
+func (SetStateless) isEffect()  {}
+func (HandOver) isEffect()      {}
+func (Promote) isEffect()       {}
+func (CheckSpare) isEffect()    {}
+func (InstallSpare) isEffect()  {}
+func (AskLeader) isEffect()     {}
+func (AskVoter) isEffect()      {}
+func (Stop) isEffect()          {}
+func (Checkup) isEffect()       {}
+func (LimitHistory) isEffect()  {}
 
 // Cause is why a leader hands over.
 type Cause uint8

@@ -41,10 +41,14 @@ type Facts struct {
 	Applied uint64
 	// Writing tells that a write to the log has not completed yet.
 	Writing bool
-	// Stateless is Repair.IsStateless, Disk is Space.Disk, and Refusing is Space.IsRefusing.
+	// LogMemory is the size of the entries in memory. A stateless server has its whole log there.
+	LogMemory int64
+	// Stateless is Repair.IsStateless.
 	Stateless bool
-	Disk      *Measurement
-	Refusing  bool
+	// The remaining facts are the results of Space's methods with the same names.
+	Disk                 *Measurement
+	Refusing, RunningOut bool
+	Shortfall            int64
 }
 
 // Terms looks up the term of an entry in Raft's cache, which may lack the entry. A *raft.Node implements it.
@@ -57,8 +61,6 @@ type Settings struct {
 	// TrailingLogs is how many entries a compaction keeps for followers that lag.
 	TrailingLogs    uint64
 	ElectionTimeout time.Duration
-	// MaxSilence is how long a follower counts as answering after its last message.
-	MaxSilence time.Duration
 	// CheckupInterval is the least time between two requests for another server's condition.
 	CheckupInterval time.Duration
 	// SetAside tells that the server has set data aside, and SpareState that a state is among that data.
@@ -92,6 +94,8 @@ type Member struct {
 	Damaged      bool
 	Verification *wire.Verification
 	Wait         time.Duration
+	// Behind tells that it is cut off from the leader, has an old state, or is stuck. Exhausted is IsExhausted of its disk.
+	Behind, Exhausted bool
 
 	// A leader knows that the member has lacked the entry after Match since Owes; 0: it lacks no entry.
 	Match uint64
@@ -103,6 +107,9 @@ func (m Member) isWhole() bool { return m.Steady && !m.Missed && !m.Damaged }
 
 // isReachable tells whether a quorum can count on the member's responses.
 func (m Member) isReachable() bool { return m.Self || m.Responds }
+
+// keepsUp tells whether a member acknowledges a new entry without catching up first.
+func (m Member) keepsUp() bool { return m.Self || m.Responds && !m.Missed && !m.Behind }
 
 // Members are all servers of a configuration, in its order.
 type Members []Member
@@ -134,6 +141,11 @@ func (ms Members) ids(matches func(Member) bool) (ids []raft.ID) {
 }
 
 func (ms Members) quorum() int { return quorum.Size(ms.count(func(m Member) bool { return m.Voter })) }
+
+// areQuorum tells whether the voters that match are a quorum.
+func (ms Members) areQuorum(matches func(Member) bool) bool {
+	return ms.count(func(m Member) bool { return m.Voter && matches(m) }) >= ms.quorum()
+}
 
 // Measurement is how full this server's disk is. A nil one stands for a disk that is not measured, and is never full.
 type Measurement struct {

@@ -26,7 +26,7 @@ type Repair struct {
 	StateDamage, LogDamage func() error
 
 	missing bool // there is no state at all
-	paused  bool // the damaged state gets no entries, until its replacement has come
+	paused  bool // the state is damaged or stranded, and gets no entries until its replacement has come
 	// bypassed says that the leader serves the reads, because its state is whole and this server's is not. The leader
 	// does so also if no replacement can come.
 	bypassed bool
@@ -40,6 +40,7 @@ type Repair struct {
 	spareTerm    uint64
 	spareCluster string
 	shortage     shortage
+	sparesSince  time.Duration // since when SparesDisk has held on an exhausted disk; 0: it does not
 
 	// Each attempt that may fail has a time before which it is not repeated.
 	pauseAt, handOverAt, spareAt, askAt, dropAt time.Duration
@@ -78,7 +79,8 @@ func (r *Repair) Check(f *Facts) []Effect {
 	case f.Leads && needed:
 		return r.handOver(f)
 	}
-	return r.setPaused(f, needed && r.leaderCanReplace(f) && (r.paused || f.Disk.fitsCopy()))
+	replaces := r.isStranded(f) || needed && (r.paused || f.Disk.fitsCopy())
+	return r.setPaused(f, replaces && r.leaderCanReplace(f))
 }
 
 // leaderCanReplace tells whether the leader has something better than a damaged state, and would send it.
@@ -93,10 +95,14 @@ func (r *Repair) setPaused(f *Facts, paused bool) []Effect {
 	}
 	r.paused = paused
 	var line []Effect
-	if paused {
+	switch {
+	case paused && r.IsNeeded():
 		line = logged(Warn, "server", "fetching the leader's state, because this server's is damaged",
 			"leader", NameOf(f.Leader.ID))
-	} else if r.IsNeeded() {
+	case paused:
+		line = logged(Warn, "server", "fetching the leader's state, because this server's disk has no room for entries",
+			"leader", NameOf(f.Leader.ID))
+	case r.IsNeeded():
 		line = logged(Warn, "server", "going on with the damaged state, until a leader can replace it")
 	}
 	return append([]Effect{SetStateless{paused}}, line...)

@@ -176,7 +176,7 @@ func TestWhoWantsToDropItsState(t *testing.T) {
 		"the leader is earlier":           {Repair{shortage: refused}, follower(earlierLeader), false},
 		"the log is damaged":              {Repair{shortage: refused, LogDamage: damaged}, follower(), false},
 		"the log is complete":             {Repair{shortage: refused}, follower(func(f *Facts) { f.Raft.FirstIndex = 1 }), false},
-		"the last flush might fail":       {Repair{shortage: refused}, follower(func(f *Facts) { f.Disk = withRoom(-margin - reserve) }), false},
+		"the disk is exhausted":           {Repair{shortage: refused}, follower(exhausted), true},
 		"there is no state to drop":       {Repair{shortage: refused, missing: true}, follower(), false},
 		"a spare state is in the way":     {Repair{shortage: refused, missing: true}, follower(func(f *Facts) { f.SpareState = true }), true},
 		"damaged, and a copy has room":    {Repair{StateDamage: damaged}, follower(), false},
@@ -187,6 +187,42 @@ func TestWhoWantsToDropItsState(t *testing.T) {
 		require.Equal(t, x.asks, len(x.r.OnAppend(x.f, &raft.Message{Term: x.f.Term})) == 2, name)
 		require.Empty(t, x.r.OnAppend(x.f, &raft.Message{Term: x.f.Term}), name)
 	}
+}
+
+func exhausted(f *Facts) { f.Disk, f.RunningOut = withRoom(-margin-reserve/2-1), true }
+
+func TestWhenAFollowerSparesItsDisk(t *testing.T) {
+	t.Parallel()
+	stateless := func(log int64) func(*Facts) {
+		return func(f *Facts) { f.Disk, f.Stateless, f.LogMemory = withRoom(total/2), true, log }
+	}
+	for name, x := range map[string]struct {
+		f      *Facts
+		spares bool
+	}{
+		"it has half of its reserve":   {follower(func(f *Facts) { f.Disk = withRoom(-margin - reserve/2) }), false},
+		"it has less":                  {follower(exhausted), true},
+		"it leads":                     {leader(exhausted), false},
+		"another voter is silent":      {follower(exhausted, silentC), false},
+		"another voter is damaged":     {follower(exhausted, damagedB), false},
+		"another voter catches up":     {follower(exhausted, func(f *Facts) { f.Members[2].Behind = true }), false},
+		"another voter is exhausted":   {follower(exhausted, func(f *Facts) { f.Members[2].Exhausted = true }), false},
+		"stateless, with a short log":  {follower(stateless(margin)), false},
+		"stateless, with a longer log": {follower(stateless(margin + 1)), true},
+		"the quorum needs that log":    {follower(stateless(margin+1), silentC), false},
+	} {
+		require.Equal(t, x.spares, SparesDisk(x.f), name)
+	}
+}
+
+func TestAStrandedFollowerAsksForTheStateUntilTheQuorumNeedsIt(t *testing.T) {
+	t.Parallel()
+	r := Repair{}
+	after := func(d time.Duration) func(*Facts) { return func(f *Facts) { f.Now += d } }
+	require.Empty(t, r.Check(follower(exhausted)))
+	require.Empty(t, r.Check(follower(exhausted, after(SpaceRetry-1))))
+	require.Equal(t, []Effect{SetStateless{true}}, quiet(r.Check(follower(exhausted, after(SpaceRetry)))))
+	require.Equal(t, []Effect{SetStateless{false}}, quiet(r.Check(follower(exhausted, after(SpaceRetry), silentC))))
 }
 
 // The snapshot names five voters, although this server's own configuration has three. The first to respond is c.

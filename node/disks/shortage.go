@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -28,6 +29,26 @@ type Round struct {
 	until  time.Duration // of the shortage when the round began
 	quorum int
 	whole  []raft.ID
+}
+
+// SparesDisk tells whether a follower ignores entries, because it has no room for them and the other voters commit without
+// it. Half of its reserve stays for the deletion of its state. A stateless follower cannot compact its log, which
+// must leave room for the state.
+func SparesDisk(f *Facts) bool {
+	full := f.RunningOut || f.Disk != nil && f.Stateless && f.LogMemory > wire.Margin(f.Disk.Total)
+	return full && !f.Leads &&
+		f.Members.areQuorum(func(m Member) bool { return !m.Self && m.keepsUp() && !m.Damaged && !m.Exhausted })
+}
+
+// isStranded tells whether a follower has ignored entries for so long that it has reclaimed all that it can. The deletions
+// that would free more are among these entries, so only a snapshot can help.
+func (r *Repair) isStranded(f *Facts) bool {
+	if !SparesDisk(f) || !f.Disk.isExhausted() {
+		r.sparesSince = 0
+		return false
+	}
+	r.sparesSince = cmp.Or(r.sparesSince, f.Now)
+	return f.Now-r.sparesSince >= SpaceRetry
 }
 
 // OnNoRoom takes a chunk that the disk has refused.
@@ -61,8 +82,6 @@ func (r *Repair) wantsDrop(f *Facts) bool {
 		return false
 	case r.missing || f.Applied == 0:
 		return f.SpareState
-	case f.Disk.isExhausted(): // the last flush might fail
-		return false
 	}
 	return r.IsNeeded() || f.Raft.FirstIndex > 1 // a complete log would build the same state again
 }

@@ -20,15 +20,20 @@ type Space struct {
 	replayed   bool // the state had caught up with the log when leastState was measured
 	// refusing is the leader's decision to refuse new data. Followers copy it, so that an election does not end it.
 	refusing bool
+	// appended is the size of the entries that this follower has taken since the last measurement.
+	appended int64
 
 	// Only a leader uses the remaining fields.
 	reports    map[raft.ID]*wire.Space // of this term; nil: that server measures nothing
 	ledger     ledger
-	ampleUntil int64         // no command needs to be weighed before the ledger has reached this total
+	ampleUntil int64 // no command needs to be weighed before the ledger has reached this total
+	shortfall  int64
 	lackSince  time.Duration // since when the quorum has had no room; 0: it has some
 	limitAt    time.Duration // the limit of the history is not raised earlier
 	limiting   bool          // a LimitHistory is under way
 	handOverAt time.Duration
+	// inReserveSince is since when the leader has been down to its reserve; 0: it is not.
+	inReserveSince time.Duration
 }
 
 const (
@@ -39,6 +44,8 @@ const (
 	// last, after HistoryPatience.
 	SpacePatience   = 4 * time.Second
 	HistoryPatience = time.Second
+	// reservePatience is how long a leader tries to get out of its reserve, before it hands over to voters with little more.
+	reservePatience = time.Second
 	// SpaceRetry is the time before the leader hands over again, or gives the history room back.
 	SpaceRetry = 10 * time.Second
 	// SmallCost is the most that a command may cost to get into the last part of the reserve.
@@ -61,6 +68,9 @@ func (s *Space) Disk() *Measurement { return s.own }
 // IsRefusing tells whether the leader refuses all writes that add data.
 func (s *Space) IsRefusing() bool { return s.refusing }
 
+// Shortfall is how many bytes the quorum lacked at the last Review to end a refusal of new data; negative: it had more.
+func (s *Space) Shortfall() int64 { return s.shortfall }
+
 // Report is what this server tells others about its disk; nil: the disk is not measured.
 func (s *Space) Report() *wire.Space {
 	if s.own == nil {
@@ -77,7 +87,16 @@ func (s *Space) OnMeasured(m *Measurement, replayed bool) {
 	if !s.replayed || s.own.Room() >= 0 || m.Room() >= 0 || m.State < s.leastState {
 		s.leastState, s.replayed = m.State, replayed && m.Applied > 0
 	}
-	m.Grown, s.own = m.State-s.leastState, m
+	m.Grown, s.own, s.appended = m.State-s.leastState, m, 0
+}
+
+// OnAppended takes the size of entries from the leader.
+func (s *Space) OnAppended(bytes int) { s.appended += int64(bytes) }
+
+// IsRunningOut tells whether a follower's disk is exhausted, or will be once it has applied its entries. unapplied is the
+// size of those that wait for the applier. An entry may take its size in the log, in the state and in the history.
+func (s *Space) IsRunningOut(unapplied int) bool {
+	return s.own != nil && s.own.Free-3*s.appended-2*int64(unapplied) < s.own.Reserve/2
 }
 
 // OnReport takes another server's report from a checkup, and tells whether a Review is due at once.
@@ -96,7 +115,8 @@ func (s *Space) OnReport(from raft.ID, report *wire.Space, leader raft.ID, leads
 // OnLead has all commands weighed until the first Review.
 func (s *Space) OnLead(now time.Duration) {
 	if s.own != nil {
-		s.ampleUntil, s.at = 0, now
+		s.ampleUntil, s.at, s.inReserveSince = 0, now, 0
+		s.handOverAt = min(s.handOverAt, now+reservePatience) // its last hand-over has worked
 	}
 }
 
@@ -131,11 +151,16 @@ func (s *Space) Lacking(members Members, growth catalog.Growth, cost int64) int6
 }
 
 // Room is how many bytes each server of the best quorum has for a command of some growth and cost. A server that does
-// not respond is in no quorum.
+// not respond is in no quorum, and a server that has to catch up is in none unless the quorum needs it. The leader stores
+// each command, so none gets more room than a deletion has on the leader's disk.
 func (s *Space) Room(members Members, growth catalog.Growth, cost int64) int64 {
+	counts := Member.isReachable
+	if members.areQuorum(Member.keepsUp) {
+		counts = Member.keepsUp
+	}
 	var rooms []int64
 	for _, m := range members {
-		if m.Voter && m.isReachable() {
+		if m.Voter && counts(m) {
 			rooms = append(rooms, s.roomOf(m.ID, growth, cost))
 		}
 	}
@@ -143,7 +168,8 @@ func (s *Space) Room(members Members, growth catalog.Growth, cost int64) int64 {
 		return unlimited
 	}
 	slices.Sort(rooms)
-	return rooms[max(0, len(rooms)-members.quorum())]
+	own := roomIn(&s.own.Space, catalog.Frees, cost) - s.ledger.after(s.own.Applied)
+	return min(own, rooms[max(0, len(rooms)-members.quorum())])
 }
 
 // roomOf is Room for one server. A server that has not reported yet counts as having the leader's room.
@@ -192,6 +218,7 @@ func (s *Space) Review(now time.Duration, members Members, historyBytes uint64) 
 	s.at, room = never, s.Room(members, catalog.Adds, 0)
 	// A command that is not weighed may copy a whole budget into the history.
 	s.ampleUntil = s.ledger.total + room - 2*int64(historyBytes) - 8*wire.Margin(s.own.Total)
+	s.shortfall = s.resumeRoom() - room
 	if s.lackSince = cmp.Or(s.lackSince, now); room >= 0 {
 		s.lackSince = 0
 	}
@@ -248,14 +275,25 @@ func (s *Space) TendHistory(now time.Duration, room int64, h History) (effects [
 // OnHistoryLimited notes that LimitHistory has ended, with any result.
 func (s *Space) OnHistoryLimited() { s.limiting = false }
 
-// HandOver gives up the leadership if the leader's disk is full, while the disks of a quorum have plenty of room. Writes
-// go on then, and the leader will not be able to store them.
-func (s *Space) HandOver(now time.Duration, members Members, room int64) []Effect {
-	plenty := 2 * wire.Margin(s.own.Total)
-	if s.own.Room() >= -plenty/4 || room <= plenty || now < s.handOverAt {
+// HandOver gives up the leadership if the leader's disk is full, while the other voters are a quorum with more room.
+// Writes could go on then, and the leader will not be able to store them. Until the leader is down to its reserve, the
+// other voters need plenty of room, so that disks which fill together keep their leader.
+func (s *Space) HandOver(now time.Duration, members Members) []Effect {
+	if s.inReserveSince = cmp.Or(s.inReserveSince, now); s.own.Free >= s.own.Reserve {
+		s.inReserveSince = 0
+	}
+	enough := 2 * wire.Margin(s.own.Total)
+	if s.own.Room() >= -enough/4 || now < s.handOverAt {
 		return nil
 	}
-	eligible := members.ids(func(m Member) bool { return s.roomOf(m.ID, catalog.Adds, 0) > plenty && m.isWhole() })
+	if s.inReserveSince != 0 && now-s.inReserveSince >= reservePatience {
+		enough = s.own.Room() + s.own.Reserve/4
+	}
+	hasRoom := func(m Member) bool { return !m.Self && m.keepsUp() && s.roomOf(m.ID, catalog.Adds, 0) > enough }
+	if !members.areQuorum(hasRoom) {
+		return nil
+	}
+	eligible := members.ids(func(m Member) bool { return hasRoom(m) && m.isWhole() })
 	if len(eligible) == 0 {
 		return nil
 	}

@@ -30,6 +30,9 @@ func TestRoomOfTheBestQuorum(t *testing.T) {
 	}{
 		"all respond":              {func(*Space, *Facts) {}, 200},
 		"one is silent":            {func(_ *Space, f *Facts) { silentC(f) }, 100},
+		"one catches up":           {func(_ *Space, f *Facts) { f.Members[2].Behind = true }, 100},
+		"two catch up":             {func(_ *Space, f *Facts) { f.Members[1].Behind, f.Members[2].Behind = true, true }, 200},
+		"the leader is exhausted":  {func(s *Space, _ *Facts) { s.own.Free = reserve / 4 }, 0},
 		"one is no voter":          {func(_ *Space, f *Facts) { f.Members[2].Voter = false }, 100},
 		"one has not reported":     {func(s *Space, _ *Facts) { delete(s.reports, "c") }, 100},
 		"one measures nothing":     {func(s *Space, _ *Facts) { s.OnReport("b", nil, "a", true) }, 300},
@@ -82,6 +85,17 @@ func TestAFollowerCopiesOnlyTheLeadersRefusal(t *testing.T) {
 	require.False(t, s.Report().Refusing)
 	s.OnReport("b", &wire.Space{Refusing: true}, "b", false)
 	require.True(t, s.Report().Refusing)
+}
+
+func TestAFollowerCountsItsEntriesUntilTheNextMeasurement(t *testing.T) {
+	t.Parallel()
+	s, disk := NewSpace(), withRoom(-margin-reserve/2+300)
+	s.OnMeasured(disk, true)
+	s.OnAppended(100)
+	require.False(t, s.IsRunningOut(0))
+	require.True(t, s.IsRunningOut(1))
+	s.OnMeasured(disk, true)
+	require.False(t, s.IsRunningOut(150))
 }
 
 func TestWhichGrowthOfTheStateCounts(t *testing.T) {
@@ -140,13 +154,25 @@ func TestWhenAFullLeaderHandsOver(t *testing.T) {
 		"the others have plenty": {leading(full, plenty, plenty), leader(), []Effect{HandOver{FullDisk, []raft.ID{"b", "c"}}}},
 		"one of them is damaged": {leading(full, plenty, plenty), leader(damagedB), []Effect{HandOver{FullDisk, []raft.ID{"c"}}}},
 		"only one has plenty":    {leading(full, plenty, margin), leader(), nil},
+		"it uses its reserve":    {leading(full-1, 0, 0), leader(), []Effect{HandOver{FullDisk, []raft.ID{"b", "c"}}}},
+		"all use their reserves": {leading(full-1, full, full), leader(), nil},
+		"one of them catches up": {leading(full-1, plenty, plenty), leader(func(f *Facts) { f.Members[1].Behind = true }), nil},
 		"it is only just full":   {leading(-1, plenty, plenty), leader(), nil},
 	} {
-		room, _ := x.s.Review(now, x.f.Members, 0)
-		require.Equal(t, x.want, x.s.HandOver(now, x.f.Members, room), name)
+		x.s.Review(now, x.f.Members, 0)
+		x.s.HandOver(now-reservePatience, x.f.Members)
+		require.Equal(t, x.want, x.s.HandOver(now, x.f.Members), name)
 		x.s.OnHandOver(now)
-		require.Empty(t, x.s.HandOver(now+SpaceRetry-1, x.f.Members, room), name)
+		require.Empty(t, x.s.HandOver(now+SpaceRetry-1, x.f.Members), name)
 	}
+}
+
+func TestALeaderThatOnlyTouchesItsReserveStays(t *testing.T) {
+	t.Parallel()
+	s, members := leading(-margin-1, 0, 0), leader().Members
+	require.Empty(t, s.HandOver(now, members))
+	s.OnMeasured(withRoom(-margin), true)
+	require.Empty(t, s.HandOver(now+reservePatience, members))
 }
 
 func TestWhichVotersAreAskedForReports(t *testing.T) {

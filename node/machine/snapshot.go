@@ -74,6 +74,13 @@ func (m *Machine) ReadChunk(req raft.ChunkRead) (meta raft.SnapshotMeta, data, n
 	return s.meta, chunk.Seal(data), next, next == nil, nil
 }
 
+// CloseSnapshot closes the snapshot that is open for a follower. The next read of it fails with ErrSnapshotGone.
+func (m *Machine) CloseSnapshot(follower raft.ID) {
+	m.sending.mu.Lock()
+	defer m.sending.mu.Unlock()
+	m.sending.close(target{follower: follower})
+}
+
 // use returns the snapshot for a target, nil if there is none.
 func (s *senders) use(to target) *sender {
 	o := s.open[to]
