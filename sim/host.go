@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -265,6 +266,9 @@ func (h *Host) boot() error {
 		h.w.cover("a server goes on to receive a snapshot after a restart")
 	}
 	h.restoreServices()
+	if v := h.disk.volume; v != nil {
+		v.start()
+	}
 	for _, see := range h.w.hooks.afterBoot {
 		see(h)
 	}
@@ -349,6 +353,9 @@ func (h *Host) Stop(why error) {
 	h.w.After(ending, "stopped", h.index, func() {
 		if h.epoch == epoch {
 			h.crash("stops: " + why.Error())
+			if errors.Is(why, node.ErrDropState) {
+				h.disk.dropState()
+			}
 			h.supervise()
 		}
 	})

@@ -23,6 +23,8 @@ type disk struct {
 	state *stateDisk
 	files map[string][]byte
 
+	volume *volume // nil: the disk has no size
+
 	log     *raftlog.Log
 	machine *machine.Machine
 	before  uint64 // the last entry that the machine had applied in earlier lives
@@ -73,7 +75,7 @@ func (d *disk) open() (node.Disk, error) {
 		return node.Disk{}, err
 	}
 	found, err := node.Recover(d.log, d.machine)
-	if found.Raft.Stateless && d.state.spare == nil { // the repair would hide the bug that has caused this
+	if found.Raft.Stateless && d.state.spare == nil && !d.state.dropped { // the repair would hide the bug that has caused this
 		err = errors.New("the log does not reach back to the state, although no fault has taken that")
 	}
 	d.issued = termsOf(found)
@@ -173,7 +175,17 @@ func (d *disk) write() {
 	if !d.batch[0].Probe { // which is no step of a repair
 		written = d.h.writing("the log", written)
 	}
-	d.h.later(d.delay(), "fsync", written)
+	d.h.later(d.delay(), "fsync", d.volume.patiently(d.batchBytes, keptFromLog, written))
+}
+
+// batchBytes is about what the batch adds to the log.
+func (d *disk) batchBytes() (size int64) {
+	for _, t := range d.batch {
+		for i := range t.Entries {
+			size += int64(len(t.Entries[i].Data))
+		}
+	}
+	return size
 }
 
 // written ends the write of a batch.
@@ -252,6 +264,9 @@ func (d *disk) apply() {
 	}
 	if t.Chunk != nil { // entries reach the disk only with the next flush
 		apply = h.writing("a snapshot", apply)
+		if d.volume != nil {
+			took += d.volume.chunkTime
+		}
 	}
 	h.later(took, "apply", apply)
 }
@@ -259,14 +274,15 @@ func (d *disk) apply() {
 // flush ends a flush, while other changes are applied.
 func (d *disk) flush(end func() *node.ApplyDone) {
 	h := d.h
-	h.later(d.delay(), "flush", h.writing("the state", func() {
+	unflushed := func() int64 { return d.state.metered().unflushed }
+	h.later(d.delay(), "flush", d.volume.patiently(unflushed, keptFromFlush, h.writing("the state", func() {
 		done := end()
 		if done.Err != nil {
 			h.w.fail("storage", "%s: %v", h.name, done.Err)
 			return
 		}
 		h.completed("flushed", func() { h.done(done) })
-	}))
+	})))
 }
 
 // Fetch reads the entries or chunks that a follower lacks.

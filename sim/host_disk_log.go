@@ -39,6 +39,17 @@ func (l *logDisk) open() (*raftlog.Log, error) {
 	return log, log.Claim("sim")
 }
 
+// size is that of all files.
+func (l *logDisk) size() (total int64) {
+	names, _ := l.fs.List("log") // before the first start there is none
+	for _, name := range names {
+		if info, err := l.fs.Stat("log/" + name); err == nil {
+			total += info.Size()
+		}
+	}
+	return total
+}
+
 func (l *logDisk) crash() { l.fs = l.fs.CrashClone(vfs.CrashCloneCfg{}) }
 
 // corrupt changes a byte that was written before the last write, because damage of the last write looks like one that

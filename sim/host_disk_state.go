@@ -76,6 +76,9 @@ type stateDisk struct {
 	open           store.Store // in current
 	receiving      store.Store // in fresh
 
+	volume  *volume // nil: the disk has no size
+	dropped bool    // the server has deleted an earlier state
+
 	// Only runs that damage states have these.
 	block, freshBlock *block
 	spare             *stateDisk

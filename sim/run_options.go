@@ -82,6 +82,8 @@ type Options struct {
 	Starts bool `json:"starts,omitempty"`
 	// Health replaces the workloads and faults with one case of a host's address, firewall and agent. See healthSuite.
 	Health string `json:"health,omitempty"`
+	// Space gives each server's disk a size, and replaces most workloads with writers that fill the disks.
+	Space []Disk `json:"space,omitempty"`
 	// Turnover replaces most workloads with checks that the catalog follows the machines, and that user events arrive.
 	Turnover bool `json:"turnover,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.
@@ -174,6 +176,13 @@ type Flood struct {
 	Writers int `json:"writers,omitempty"`
 	// Every is the mean time between writes that wait for no other: an open loop.
 	Every time.Duration `json:"every_ns,omitempty"`
+}
+
+// Disk is a server's disk with a size.
+type Disk struct {
+	Bytes int64 `json:"bytes"`
+	// Chunk is how long the server takes for each chunk of a snapshot.
+	Chunk time.Duration `json:"chunk_ns,omitempty"`
 }
 
 // Fleet is a scale model of a large datacenter. Each client agent stands for many, and costs the servers as much as they.

@@ -29,6 +29,7 @@ var presets = map[string]func(seed uint64) Options{
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
 	"damage":   damaging,
+	"space":    fillingDisks,
 	"late":     late,
 	"ailing":   ailing,
 	"upgrade":  upgrading,
@@ -63,6 +64,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
 //	damage   states are damaged beside whole logs, and logs beside whole states
+//	space    disks of different sizes fill up, while servers restart and take slow snapshots
 //	procedures writes that are no commands lose their responses, and wait in paused servers
 //	late     messages of Raft come late or twice, and leases are wrong
 //	ailing   one server at a time is half alive, and reads, ages and the failure tolerance must stay true

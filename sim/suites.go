@@ -8,6 +8,7 @@ func init() {
 	suites = []*suite{
 		clustersSuite,
 		healthSuite,
+		spaceSuite,
 		upgradeSuite,
 		fleetSuite,
 		upkeepSuite,

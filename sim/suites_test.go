@@ -20,6 +20,7 @@ var turnOn = map[string]struct{ value, beside string }{
 	"floods":       {`[{"writers":2}]`, `cpu.entry_ns="4ms" cpu.entry_kib_ns="1ms"`},
 	"foreign":      {"4", ""},
 	"health":       {`"all,start,own,runs,steady"`, "network.tcp=true"},
+	"space":        {`[{"bytes":6000000},{"bytes":6000000},{"bytes":6000000}]`, "servers=3"},
 	"tokens":       {"true", "acls=true"},
 }
 
