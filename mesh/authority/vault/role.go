@@ -44,16 +44,16 @@ func (c *Client) Sign(ctx context.Context, o Order) ([]byte, error) {
 
 // Probe is Sign that also chooses the role. It prefers ownRole, and never writes sharedRole.
 func (c *Client) Probe(ctx context.Context, o Order) ([]byte, error) {
+	token, err := c.login(ctx)
+	if err != nil {
+		return nil, err
+	}
 	cert, err := c.chooseRole(ctx, o)
 	if status(err) != http.StatusForbidden || c.cfg.AuthMethod == nil {
 		return cert, err
 	}
 	// Vault refuses both roles, so it may have forgotten the token.
-	token, err := c.login(ctx)
-	if err == nil {
-		err = c.replace(ctx, token)
-	}
-	if err != nil {
+	if err := c.replace(ctx, token); err != nil {
 		return nil, err
 	}
 	return c.chooseRole(ctx, o)
