@@ -12,16 +12,18 @@ import (
 	"concord/replica/internal/detach"
 )
 
-// Backup writes a snapshot with every command that was acknowledged before the call. It has a checksum, and [Form]
-// makes a new cluster of it. After an error, discard what was written.
+// Backup writes to w a snapshot that contains every command that was acknowledged before the call. The backup has a
+// checksum, and [Form] creates a new cluster from it. After an error, discard what was written.
 //
-// The snapshot is a new one of the machine, and no file of the folder. Commands are applied meanwhile. But this server
-// takes and installs no other snapshot, so one with a Durable machine sends none to a follower.
+// Backup takes a new snapshot of the state machine, and copies no file of the server's folder. Commands are applied
+// meanwhile. But this server takes and installs no other snapshot until the backup is done, so a server with a Durable
+// machine cannot send a snapshot to a follower during that time.
 //
-// Backup returns within about a second when ctx ends or the server stops. If a Write still blocks after half of that, w
-// gets a deadline in the past if it has SetWriteDeadline, as connections and HTTP responses do. Any other Write is left
-// running with its own copy of the bytes, and no further one follows. The error says so. Then do only what w allows
-// beside a Write, such as closing a pipe. Under another host than package runner, Backup waits for each Write.
+// Backup returns within about a second after ctx is done or the server stops. If w.Write still blocks after half a
+// second, Backup sets a write deadline in the past, provided that w has SetWriteDeadline, as connections and HTTP
+// responses do. Otherwise Backup leaves that Write running with its own copy of the bytes, makes no further Write, and
+// says so in its error. The caller must then do only what w allows concurrently with a Write, such as closing a pipe.
+// Under a host other than package runner, Backup waits for each Write.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	writing, cancel := context.WithCancel(ctx)
 	defer cancel()

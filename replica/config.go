@@ -21,42 +21,43 @@ type addr = transport.Addr
 // Config describes a server.
 type Config struct {
 	Machine StateMachine
-	// Cluster is the name of the cluster, the same at all of its servers. A server with a name joins no cluster of
-	// another, and Start never forms one: [Form] does. Set it for data that matters.
+	// Cluster is the name of the cluster, the same at all of its servers. A server with a name never joins a cluster
+	// that has another name, and Start never forms a named cluster: [Form] does. Set it for data that matters.
 	Cluster string
 	// Nonvoter makes the server a read replica: it gets the log, and is never promoted. Set it at each start.
 	Nonvoter bool
 	// Dir is the server's folder, for its log and its snapshot. It is created if it is missing.
 	Dir string
-	// Transport belongs to the server, which starts and closes it, even if Start fails. Its address must be the same at
-	// each start, unless you call [Move].
+	// Transport belongs to the server, which starts and closes it, even if Start fails. The transport's address must be
+	// the same at each start, unless you call [Move].
 	Transport transport.Endpoint
-	// Peers are the addresses at which the server looks for its cluster. Without a name in Cluster, the first servers
-	// also form one by them. Spell each as its transport does.
+	// Peers are the addresses at which the server looks for its cluster. If Cluster is empty, the first servers also
+	// use Peers to form a new cluster. Spell each address exactly as that peer's Transport.Address does.
 	Peers []string
-	// Log gets elections, changes of membership and problems; nil: slog.Default().
+	// Log receives messages about elections, changes of membership and problems. If it is nil, slog.Default() is used.
 	Log *slog.Logger
-	// Floor is only for [Form] and [Recover].
+	// Floor says where terms and indexes continue after [Form] and [Recover]. No other function uses it.
 	Floor Floor
 	Options
 }
 
-// Options tune a server. Zero means the default.
+// Options tune a server. A field that is zero gets its default.
 type Options struct {
-	// Raft has the timeouts and bounds of consensus. Leave its ID empty: each folder gets one. Without may have
-	// any of raft.Extensions. Quorums must be majorities, because changes of membership count those.
+	// Raft has the timeouts and bounds of consensus. Leave Raft.ID empty, because the server generates its ID and
+	// stores it in its folder. Raft.Without may turn off any of raft.Extensions. Quorums must be majorities, because
+	// changes of membership count majorities.
 	Raft raft.Config
 	// StabilizationTime is how long a nonvoter must have kept up before it is promoted. The default is two election
 	// timeouts.
 	StabilizationTime time.Duration
-	// SnapshotBytes is by how much the log grows between two snapshots, or by the size of the last snapshot if that is
-	// more. Each interval is drawn within a quarter of that, so that servers do not snapshot together. The default is
-	// 64 MiB.
+	// SnapshotBytes is by how many bytes the log grows between two snapshots. If the last snapshot was larger, its size
+	// is used instead. Each interval varies at random by up to a quarter, so that servers do not snapshot together. The
+	// default is 64 MiB.
 	SnapshotBytes int64
-	// AllowDivergence logs ErrDiverged instead of stopping. Set it for an upgrade that changes only the form of results.
-	// "Limits" in the package comment says what holds beside servers of an earlier release.
+	// AllowDivergence makes the server log ErrDiverged instead of stopping. Set it for an upgrade that changes only the
+	// form of results. "Limits" in the package comment says what holds in a cluster with servers of an earlier release.
 	AllowDivergence bool
-	// ConcurrentReads lets the functions of Read and ReadStale run beside each other. They must then change nothing.
+	// ConcurrentReads lets the functions passed to Read and ReadStale run concurrently. They must then change nothing.
 	ConcurrentReads bool
 }
 
@@ -120,8 +121,9 @@ func (c *Config) validate(env *protocol.Env) error {
 	return errors.Join(validateMachine(c.Machine), c.Floor.validate(), c.Options.validate())
 }
 
-// Protocol returns the server as a node for any host of package protocol, which supplies Dir, Transport, Peers and Log
-// itself. Start runs it on this machine, and the lab under faults. [Connect] makes the calls to it.
+// Protocol returns the server as a node that any host of package protocol can run. The host supplies Dir, Transport,
+// Peers and Log, so those fields of c are not used. Start runs the node on this computer, and package lab runs it under
+// simulated faults. Use [Connect] to call a node that another host runs.
 func (c Config) Protocol() protocol.Protocol {
 	return func(env *protocol.Env) (protocol.Node, error) { return open(env, c) }
 }

@@ -11,7 +11,7 @@
 //	result, err := r.Apply(ctx, []byte("increment"))
 //	err = r.Read(ctx, func() { n = counter.n })
 //
-// Every call works at every server, and waits until the cluster can serve it or its context ends. So give each a
+// Every call works at every server, and waits until the cluster can serve it or its context ends. So give each call a
 // deadline. Package concord/sim/lab tests your machine under faults, and docs/tutorial.md shows how. The module
 // concord/replica/raftfsm runs an FSM of hashicorp/raft.
 //
@@ -21,52 +21,59 @@
 // applied once, however often it was sent. Concurrent commands share one log entry and one sync.
 //
 // Results are kept for retries, in memory and in snapshots, until later commands are a minute or two newer. Under load
-// that shrinks to some seconds. So get large values with Read.
+// they are kept for only some seconds. So return small results, and get large values with Read.
 //
 // If Apply fails with [ErrUnknownOutcome], the command may still be applied. After any other error it never will be.
 //
 // # Reads
 //
 // [Replica.Read] waits until this server has every command that was acknowledged before the call, and then runs your
-// function while no command is applied. That is linearizable, and relies on no clock. [Replica.ReadStale] does not
-// wait for the leader, and [Status] bounds its age. Touch the machine only in these two. It then needs no lock.
+// function while no command is applied. That is linearizable, and relies on no clock. [Replica.ReadStale] does not wait
+// for the leader, and Status.Staleness bounds the age of the state that it reads. Access the state machine only from
+// the functions that you pass to Read and ReadStale. The machine then needs no lock.
 //
 // # The state machine
 //
-// The machine runs beside the event loop of Raft. A slow one delays only the callers at its own server, and its
-// backlog waits in the log, not in memory. There are three kinds:
+// The state machine, or "machine" for short, runs concurrently with the event loop of Raft. A slow machine delays only
+// the callers at its own server, and its backlog waits in the log, not in memory. There are three kinds:
 //
-//   - A [StateMachine] lives in memory. A start restores the last snapshot, and applies the log behind it.
-//   - A [Batching] one also has EndBatch, which commits a transaction or returns an error. The error stops this
-//     server, and the others continue.
-//   - A [Durable] one keeps its state and its index on disk, so a start restores nothing. Each batch costs one more
-//     sync. examples/jobs has one on bbolt.
+//   - A [StateMachine] lives in memory. A start restores the last snapshot, and applies the log entries that follow the
+//     snapshot.
+//   - A [Batching] machine also has EndBatch, which commits a transaction or returns an error. The error stops this
+//     server, and the other servers continue.
+//   - A [Durable] machine keeps its state and its index on disk, so a start restores nothing. Each batch costs one more
+//     sync. examples/jobs has such a machine, built on bbolt.
 //
 // Each kind may also be [Bulk], and then gets several commands in one call.
 //
 // # Slow machines and overload
 //
-// Each server estimates its machine's lag: the time that it needs for the committed commands. From five election
-// timeouts on, the machine is far behind. The log, Status.Stalled and the errors of calls then say so. A leader hands
-// over if its machine is stuck or stays far behind while another voter's does much better, also after a Transfer to it. So
-// does one whose write to its log takes an election timeout. In a program that does not call Lead, a leader that falls
-// behind during its term stays, because it delays only its own callers.
+// Each server estimates its machine's lag: the time that the machine needs to apply the committed commands. With a lag
+// of five election timeouts or more, the machine counts as far behind. The log, Status.Stalled and the errors of calls
+// then say so. A leader transfers its leadership if its machine is stuck or stays far behind while another voter's
+// machine does much better, even if Transfer made it the leader. A leader also transfers its leadership if a write to
+// its log takes an election timeout. In a program that does not call Lead, a leader that falls behind during its term
+// remains the leader, because it delays only its own callers.
 //
-// A command that its server would apply only after the deadline of its context stays out of the log. It is sent if the
-// lag falls in time, and otherwise fails at its deadline without ErrUnknownOutcome. So an overloaded machine works
-// for callers that still wait, and later deadlines win. A command without a deadline is always sent.
+// A server holds a command back if the lag would delay it past the deadline of its context. The server sends the
+// command to the leader if the lag falls in time. Otherwise the command fails at its deadline, without
+// ErrUnknownOutcome. So an overloaded machine works for callers that still wait, and commands with later deadlines go
+// first. A command without a deadline is always sent.
 //
-// The estimate rests on recent commands, with a margin of about a tenth, or more if their cost varies. A sudden
-// slowdown still leaves the outcome unknown for the commands that are already in the log. So can the first excessive
-// burst, if its timeout is less than 8 commits and 32 transactions take.
+// The estimate of the lag rests on recent commands, with a margin of about a tenth, or more if their cost varies. A
+// sudden slowdown still leaves the outcome unknown for the commands that are already in the log. The first excessive
+// burst of commands can also have unknown outcomes, if their timeout is shorter than the time for 8 commits and 32
+// transactions.
 //
-// Add, Remove and Transfer follow the committed log, and wait for no command. Call Read if you need the state
-// afterwards. Only a server that is installing a snapshot must first finish that.
+// Add, Remove and Transfer follow the committed log, and do not wait for the machine to apply commands. Call Read if
+// you need the state afterwards. The exception is a server that is installing a snapshot: it finishes the installation
+// first.
 //
 // # Leadership
 //
-// [Replica.Lead] runs a duty of the leader, such as expiring leases, and cancels it when leadership is lost. A deposed
-// leader learns of that late, and Apply would forward its decision to the next one. [Replica.ApplyIn] does not:
+// [Replica.Lead] runs a duty: a task that only the leader performs, such as expiring leases. Lead cancels the duty when
+// leadership is lost. A deposed leader learns of the loss late, and Apply would forward its outdated decision to the
+// next leader. [Replica.ApplyIn] never forwards a command:
 //
 //	err := r.Lead(ctx, func(ctx context.Context, term uint64) {
 //		for waitForExpiry(ctx) == nil {
@@ -76,143 +83,158 @@
 //
 // # Forming a cluster
 //
-// Give all servers the same name in Config.Cluster. Call [Form] at one of them, and start all. The first is the only
-// voter until the others have joined, and [Replica.Add] waits for each of them.
+// Give all servers the same name in Config.Cluster. Call [Form] at one of them, and start all of them. That first
+// server is the only voter until the other servers have joined. Call [Replica.Add] to wait until a server has joined.
 //
-// Without a name, the first servers form a cluster by themselves. Give them the same Peers, with themselves among
-// them. When all of them run and none has data, they begin with the state of the lowest address. This is convenient,
-// but it guesses twice:
+// Without a name, the first servers form a cluster by themselves. Give them the same Peers, which must include their
+// own addresses. When all of these servers run and none has data, they begin with the state of the server that has the
+// lowest address. This is convenient, but it rests on two guesses:
 //
-//   - They compare the sizes and the bytes of their machines' snapshots, and refuse unless all are alike or only the
-//     lowest address has a larger one. That can miss a difference. A snapshot of up to 32 KiB may name its server:
-//     each machine then restores those of the others, and its own again, to compare them.
-//   - The same Peers mean the same cluster. First servers that have all lost their disks rejoin the later members, and
-//     form a second cluster if they cannot reach them.
+//   - The servers compare the sizes and the bytes of their machines' snapshots. They refuse to form a cluster unless
+//     all snapshots are alike, or only the server with the lowest address has a larger snapshot. This comparison can
+//     miss a difference. A snapshot of up to 32 KiB may contain the name of its server: each machine then restores the
+//     other servers' snapshots to compare them, and finally its own snapshot again.
+//   - The same Peers are taken to mean the same cluster. If all of the first servers lose their disks, they rejoin the
+//     members that were added later. If they cannot reach those members, they form a second cluster.
 //
-// Form needs neither guess, and also works without a name. To give a running cluster one, restart its servers with it.
+// Form needs neither guess, and also works without a name. To give a running cluster a name, restart its servers with
+// Config.Cluster set.
 //
 // # Joining
 //
-// A server with an empty folder joins the cluster that it finds at its Peers, if their names agree. Without Peers it
-// waits for Add. It gets a snapshot as a nonvoter, and is promoted when it has kept up for a while, unless
-// Config.Nonvoter is set.
+// A server with an empty folder joins the cluster that it finds at its Peers, if Config.Cluster is that cluster's name.
+// Without Peers it waits for Add. It gets a snapshot as a nonvoter, and is promoted when it has kept up for a while,
+// unless Config.Nonvoter is set.
 //
-// A server that lost its disk joins in the same way. Its votes are gone, so the cluster first removes its former self.
-// That needs a quorum of the others. If its Peers cannot help, it also joins a cluster that has a member at its address
-// and its name or, without names, was formed by its Peers. If its Peers are silent and one is or was a member, Add
-// brings it back. No other cluster can absorb it without Add, so addresses may be reused.
+// A server that lost its disk joins in the same way. Its votes are gone, so the cluster first removes the member that
+// the server used to be. The removal needs a quorum of the other voters. If the server's Peers cannot help, the server
+// also joins a cluster that has a member at the server's address, provided that the cluster has the server's
+// Config.Cluster or, without names, was formed by the server's Peers. If the Peers do not respond and one of them is or
+// was a member, Add brings the server back. No other cluster can absorb the server without Add, so addresses may be
+// reused.
 //
 // # Leaving and moving
 //
-// [Replica.Remove] takes a server out. It is told, at the latest when it next reaches the cluster, and stops with
-// [ErrRemoved]. A dead server is never removed by itself, and counts towards the size of the quorum until you do.
+// [Replica.Remove] takes a server out of the cluster. The server learns of its removal at the latest when it next
+// reaches the cluster, and stops with [ErrRemoved]. A dead server is never removed automatically, and counts towards
+// the size of the quorum until you remove it.
 //
-// A server's ID is in its folder. [Move] lets it continue at another address.
+// A server's ID is in its folder. [Move] lets the server continue at another address.
 //
 // # Backups and recovery
 //
-// After a loss of disks, the first of these that applies loses least. The other servers then join with empty folders.
+// After a loss of disks, use the first of these cases that applies, because it loses the least data. The other servers
+// then join with empty folders.
 //
-//   - A quorum of the voters has its folders: start them.
-//   - At least one server has its folder: call [Recover] on the newest.
+//   - A quorum of the voters still has its folders: start those voters.
+//   - At least one server has its folder: call [Recover] on the folder with the newest log.
 //   - You have what [Replica.Backup] wrote: pass it to [Form].
 //
-// Wherever this page or an error asks for an empty folder, move the old one aside, and keep it until you have checked the
-// cluster's state. Never start a server from a copy of its folder: that undoes its votes.
+// Wherever this page or an error asks for an empty folder, move the old folder aside, and keep it until you have
+// checked the cluster's state. Never start a server from a copy of its folder: that undoes its votes.
 //
 // Terms and indexes may be in use as fencing tokens, so Recover and Form from a backup skip a million terms. With
 // Config.Floor.SkipIndexes they skip 10^12 indexes too. Store both in 64 bits. A token is still issued twice in these
 // cases:
 //
-//   - It is an index, and you set no [Floor]. The restore logs a warning.
+//   - The token is an index, and you set no [Floor]. The restore logs a warning.
 //   - You restore the same backup again, or any state from before the last restore. Set Config.Floor to the highest term
 //     and index that were issued.
-//   - The lost cluster had advanced by more than that step, or you call Form without a backup. Set the [Floor], too.
+//   - The lost cluster had advanced by more than was skipped, or you call Form without a backup. Set the [Floor], too.
 //   - Your machine counts its own tokens. Derive them from the index instead.
 //
 // # Old servers after a recovery
 //
-// Old servers learn of a recovery if they find the recovered cluster at the address of a member or, while they have no
-// leader, of a peer.
+// The old servers are the members of the cluster that Recover has replaced. They learn of the recovery if they find the
+// recovered cluster at the address of one of their members or, while they have no leader, at one of their Peers.
 //
 // If the old cluster has a leader then, or is only in an election, it keeps running, also through later restarts. Both
-// clusters accept writes, and log a warning. Take a Backup of both, keep one, and let the other's servers join it with
-// empty folders.
+// clusters accept writes, and log a warning. Take a Backup of both, choose the cluster to keep, and let the servers of
+// the other cluster join it with empty folders.
 //
-// Old servers that have had no leader since their start, or for 25 election timeouts, elect none, and stop after ten more.
-// The error is [ErrRemoved] if the recovered log was at least as new as their own. Otherwise it is [ErrReplaced], and the
-// folder may have the only copy of acknowledged commands. You can then
+// Old servers that have had no leader since their start, or for 25 election timeouts, hold no election, and stop after
+// ten more election timeouts. The error is [ErrRemoved] if the recovered log was at least as new as their own.
+// Otherwise it is [ErrReplaced], and the folder may have the only copy of acknowledged commands. You can then
 //
-//   - continue the old cluster: stop the recovered servers, and start a quorum of the old ones; or
-//   - keep the new one: to read what it lacks, call Recover on the old folder at an unused address, without Peers.
+//   - continue the old cluster: stop the recovered servers, and start a quorum of the old servers; or
+//   - keep the recovered cluster: to read the commands that it lacks, call Recover on the old folder at an unused
+//     address, without Peers.
 //
 // # Snapshots and disk space
 //
 // When the log has grown by Options.SnapshotBytes, a server writes a snapshot in the background, and drops the entries
-// that the one before covers. A snapshot that fails is deleted and retried, and the log grows meanwhile. On Linux, a
-// large one fails before it takes the last 4 MiB of the disk. A write to the log that fails stops the server.
+// that the previous snapshot covers. A snapshot that fails is deleted and retried, and the log grows meanwhile. On
+// Linux, a large snapshot fails before it takes the last 4 MiB of the disk. A write to the log that fails stops the
+// server.
 //
-// A leader verifies a snapshot before it sends it. It logs a damaged or missing one, and replaces it from its machine.
-// Otherwise only Start finds such damage, and then refuses the folder.
+// A leader verifies a snapshot before it sends it. If the snapshot is damaged or missing, the leader logs that, and
+// takes a new snapshot of its machine. Otherwise only Start finds such damage, and then refuses the folder.
 //
 // For a machine in memory, leave room for two snapshots, and a log of three times SnapshotBytes or three snapshots,
-// whichever is more. A Durable machine needs its own files and that log. While a follower gets a snapshot, the leader
-// and the follower each keep it in a file, beside what Restore writes. The log is longer while the machine is behind
-// or a follower catches up.
+// whichever is more. A Durable machine needs room for its own files, and for a log of the same size. While a follower
+// gets a snapshot, the leader and the follower each keep the snapshot in a file, in addition to what Restore writes.
+// The log is longer while the machine is behind or a follower catches up.
 //
 // # Misuse is an error
 //
-// Start refuses a folder that is in use, damaged, incomplete, or of another address or cluster. It calls Restore before
-// the first Apply of a machine in memory, so one that already holds state gets no command twice.
+// Start refuses a folder that is in use, damaged, incomplete, or of another address or cluster. Start calls Restore
+// before the first Apply of a machine in memory, so a machine that already holds state gets no command twice.
 //
 // # Divergence
 //
-// The servers compare checksums of their results, at the next command. A difference that no result shows stays unseen
-// here: the lab finds those. A server that differs from the leader asks the voters for their results:
+// The servers compare checksums of their results, when the next command arrives. This comparison misses a difference
+// between states that no result shows. Package lab finds such differences. A server that differs from the leader asks
+// the voters for their results:
 //
-//   - If a majority of the voters agrees, those that differ from it stop with [ErrDiverged], also the leader. The
-//     majority goes on, also after restarts. A sole voter is a majority.
-//   - If no majority is known to agree, those that differ from the leader stop. They wait ten election timeouts for a
-//     voter that is silent or stuck, and longer for one that catches up.
-//   - A server votes only on entries that were new when it applied them: not on those that it had at its start, got in
-//     a snapshot, or that precede its addition. So servers that restart with a program that misreads the log stop, and
-//     you can go back to the earlier version. They also stop if they restart before they have outvoted a wrong leader.
-//     The last commands before a restart may never be compared, because only the next one brings their checksum. A
-//     Durable machine that has saved a misread command also stops with the earlier version, so upgrade one at a time.
+//   - If a majority of the voters agrees, the servers that differ from the majority stop with [ErrDiverged], even the
+//     leader. The majority goes on, also after restarts. A sole voter is a majority.
+//   - If no majority is known to agree, the servers that differ from the leader stop. They wait ten election timeouts
+//     for a voter that is silent or stuck, and longer for a voter that is catching up.
+//   - A server votes only on entries that were new when it applied them: not on entries that it had at its start, that
+//     it got in a snapshot, or that precede its addition to the cluster. So servers that restart with a program that
+//     misreads the log stop, and you can go back to the earlier version. Servers also stop if they restart before they
+//     have outvoted a wrong leader. The last commands before a restart may never be compared, because only the next
+//     command brings their checksum. A Durable machine that has saved a misread command also stops with the earlier
+//     version, so upgrade one server at a time.
 //
-// Meanwhile the server serves no command, read or backup, and neither does a leader that has no quorum without it.
-// Status.Stalled says so. Before the difference is found, the callers at a wrong server get wrong results.
+// While a server waits for these votes, it serves no command, read or backup. Neither does a leader that has no quorum
+// without that server. Status.Stalled says so. Before the difference is found, the callers at a wrong server get wrong
+// results.
 //
 // A restart compares again, by the checksums of the server's last 65,536 entries. A server whose replay now agrees goes
-// on. One whose snapshot or Durable machine holds the differing results stops again. Then, if the majority runs and is
-// right, move that server's folder aside, and start it with an empty one. Recover compares nothing.
+// on. A server whose snapshot or Durable machine holds the differing results stops again. Then, if the majority runs
+// and is right, move that server's folder aside, and start it with an empty one. Recover compares nothing.
 //
 // Otherwise any server may be the wrong one, so delete no folder yet. Fix the machine, and start all servers with
-// Options.AllowDivergence. Compare their states with [Replica.ReadStale]. Transfer leadership to a right one, and start
-// the wrong ones with empty folders, one at a time. Turn the option off when each has taken another snapshot.
+// Options.AllowDivergence. Compare their states with [Replica.ReadStale]. Transfer leadership to a server with the
+// right state, and start the wrong servers with empty folders, one at a time. Turn the option off when each server has
+// taken another snapshot.
 //
-// A server of concord.5 also votes with its replays, and its snapshots have no checksums of results.
+// A server of concord.5 also votes on entries that it has replayed after a restart, and its snapshots have no checksums
+// of results.
 //
-// A server of concord.4 or earlier does not vote. It stops at each leader's checksum that differs from its own, also
-// in the replay after a rollback. As a wrong leader it serves until the others depose it or stop.
+// A server of concord.4 or earlier does not vote. It stops at each leader's checksum that differs from its own, also in
+// the replay after a rollback. If such a server is the leader and is wrong, it serves until the other servers depose it
+// or stop.
 //
 // # Limits
 //
-// Whoever the transport admits is trusted, so give it a secret or TLS. A name guards against mistakes, not attackers.
+// Every peer that the transport admits is trusted, so give the transport a secret or TLS. The cluster's name guards
+// against mistakes, not attackers.
 //
-// The estimate of the lag takes all commands for equally expensive. So beside slow commands, a burst of cheap ones can
-// fail at deadlines that it would have met. Give those a longer deadline, or none.
+// The estimate of the lag assumes that all commands are equally expensive. So among slow commands, a burst of cheap
+// commands can fail at deadlines that it would have met. Give the cheap commands a longer deadline, or none.
 //
 // Servers of concord.4 work with this release, and each can be rolled back. But in the entries of a leader of concord.4
 // or earlier, the size of results can decide whether a command is applied. So change results in a rollout of their own:
 // after all servers run this release and have applied a command, and when you will not roll it back any more.
 //
-// Recover and Form of concord.4 skip no terms and indexes, but its servers follow those that this release has skipped.
-// After a recovery by this release, an old voter of concord.4 stops only if its cluster has shown no leader and its folder
-// has nothing to lose. Stop the other old servers yourself. If both sides run concord.4, even a cluster with a leader
-// stops with ErrRemoved: keep its folders.
+// Recover and Form of concord.4 skip no terms and indexes, but its servers follow the terms and indexes that this
+// release has skipped. After a recovery by this release, an old voter of concord.4 stops only if its cluster has shown
+// no leader and its folder has nothing to lose. Stop the other old servers yourself. If both sides run concord.4, even
+// a cluster with a leader stops with ErrRemoved: keep its folders.
 //
 // Servers of concord.3 work too. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3 cannot start
-// from the folder of a Durable machine, or from one that Form, Recover or Move has changed. It forms no cluster
-// at the address of another cluster's dead member: Remove that member first.
+// from the folder of a Durable machine, or from a folder that Form, Recover or Move has changed. It forms no cluster at
+// the address of another cluster's dead member: Remove that member first.
 package replica

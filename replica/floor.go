@@ -3,13 +3,14 @@ package replica
 import "errors"
 
 // Floor says where the terms and the indexes of commands continue after [Form] and [Recover]. Other systems may have
-// seen higher ones, as fencing tokens, than a backup or a survivor has. So a restore skips a million terms, and more
-// if the Floor is higher still. Form without a backup skips only up to Term and Index.
+// seen higher terms and indexes, as fencing tokens, than a backup or a survivor has. So a restore skips a million
+// terms, and more if the Floor is higher still. Form without a backup skips only up to Term and Index.
 type Floor struct {
-	// Term and Index are the highest that were issued, or more, up to 2^61. The new cluster issues only higher ones.
+	// Term and Index are at least the highest term and index that were issued, and at most 2^61. The new cluster issues
+	// only higher terms and indexes.
 	Term, Index uint64
-	// SkipIndexes makes a restore skip 10^12 indexes too. Set it if they are fencing tokens or IDs. Without it and Index
-	// they have no gaps, on which a machine may rely.
+	// SkipIndexes makes a restore skip 10^12 indexes too. Set it if indexes serve as fencing tokens or IDs. If neither
+	// SkipIndexes nor Index is set, indexes have no gaps, and a state machine may rely on that.
 	SkipIndexes bool
 }
 

@@ -11,12 +11,12 @@ import (
 
 // Lead calls duty in each term in which this server is the leader, once the state machine has all commands of earlier
 // terms. The duty's context is cancelled when the server loses leadership or stops. The duty runs in the caller's
-// goroutine, so two never overlap here. One that returns early is next called in a later term.
+// goroutine, so two calls of it never overlap at this server. A duty that returns early is next called in a later term.
 //
-// A leader that is cut off notices that only after an election timeout, while another may already lead. So a duty
-// should write with [Replica.ApplyIn], and pass its term to other systems as a fencing token.
+// A leader that is cut off notices that only after an election timeout, while another server may already lead. So a
+// duty should write with [Replica.ApplyIn], and pass its term to other systems as a fencing token.
 //
-// Lead returns when ctx ends or the server stops, with that error.
+// Lead returns when ctx is done or the server stops, with an error that says which.
 func (r *Replica) Lead(ctx context.Context, duty func(ctx context.Context, term uint64)) error {
 	for term := uint64(0); ; {
 		var err error
@@ -41,8 +41,9 @@ func (r *Replica) leadAfter(ctx context.Context, last uint64, duty func(context.
 	return status.Raft.Term, err
 }
 
-// ApplyIn is Apply for the leader of a term. The command comes before all commands of later terms, or is never applied:
-// then the error is [ErrNotLeader]. It is not forwarded, so any other server returns that error at once.
+// ApplyIn is like Apply, but works only at the leader of the given term. The command is either applied before all
+// commands of later terms, or never applied, in which case the error is [ErrNotLeader]. The command is not forwarded,
+// so any other server returns ErrNotLeader at once.
 func (r *Replica) ApplyIn(ctx context.Context, term uint64, command []byte) (result []byte, err error) {
 	if term == 0 {
 		return nil, errors.New("replica: there is no term 0: pass the one that Lead gives to its duty")

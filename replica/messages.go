@@ -284,7 +284,8 @@ func (s *server) dispatch(c *control) {
 	}
 }
 
-// RaftMessage decodes a message between two servers if it is one of Raft, for traces.
+// RaftMessage decodes a message between two servers, for traces. ok is false if the message is not a valid Raft
+// message.
 func RaftMessage(message []byte) (m raft.Message, ok bool) {
 	if _, message = cutAddress(message); len(message) == 0 || message[0] != raftMessage {
 		return m, false

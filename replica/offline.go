@@ -18,25 +18,27 @@ import (
 )
 
 // Form prepares a folder as the only voter of a new cluster, which gets a new ID. Start the server afterwards with the
-// same Config, and let the others join with empty folders.
+// same Config, and let the other servers join with empty folders.
 //
-// The cluster begins with what [Replica.Backup] wrote, and its terms and indexes continue as [Floor] says. If from is
-// nil, it begins with the present state of the Machine. If the folder already has a cluster, the error wraps
-// [fs.ErrExist].
+// The cluster begins with the backup in from, which [Replica.Backup] wrote, and its terms and indexes continue as
+// [Floor] says. If from is nil, it begins with the present state of the Machine. If the folder already has a cluster,
+// the error wraps [fs.ErrExist].
 //
 // Call Form once, at one server, and not as a part of each start: after the loss of a disk, it would form a second
-// cluster. Like Recover and Move, it takes the address from the Transport, and neither starts nor closes that.
+// cluster. Like Recover and Move, Form takes the server's address from cfg.Transport, and neither starts nor closes the
+// transport.
 func Form(cfg Config, from io.Reader) error {
 	return offline(cfg, func(f *folder) error { return f.form(from) })
 }
 
-// Recover makes the folder of a stopped server the only voter of a successor of its cluster, after the quorum is lost
-// for good. The server may be a nonvoter, and may have a new address. Start it afterwards, and let the others join with
-// empty folders. Keep their old ones, and a copy of this one: Recover cannot be undone.
+// Recover is for a cluster that has lost its quorum for good. It rewrites the folder of a stopped server, so that the
+// server is the only voter of a new cluster, the successor. The server may be a nonvoter, and may have a new address.
+// Start it afterwards, and let the other servers join with empty folders. Keep their old folders, and a copy of this
+// server's folder: Recover cannot be undone.
 //
 // Recover applies the whole log, also commands that were never acknowledged, or that a later leader has dropped. What
 // only the lost servers had is lost. So choose the survivor with the highest Raft.LastTerm in its Status, and among
-// those the highest Raft.LastIndex.
+// equal terms the highest Raft.LastIndex.
 //
 // The successor has a new ID, so the old servers cannot disturb it. Keep them stopped all the same, because a quorum of
 // them may continue the old cluster: see "Old servers after a recovery" in the package comment. Rehearse on a copy only
@@ -45,7 +47,7 @@ func Form(cfg Config, from io.Reader) error {
 // Terms and indexes continue as [Floor] says. A Durable machine that skips indexes gets a Snapshot and a Restore,
 // so its disk needs room for those.
 //
-// Recover also repairs a cluster's only server whose log has lost all records of its end.
+// Recover also repairs a cluster's only server whose log has lost all records of where it ends.
 func Recover(cfg Config) error {
 	return withoutNetwork(cfg, func(env *protocol.Env) error {
 		if env.Files != nil && wal.GiveUpEnd(env.Files, filepath.Join(env.Dir, "log"), requireRecovery) {
@@ -66,9 +68,10 @@ func requireRecovery(log *wal.Log) error {
 	return errors.Join(f.save(0), f.save(0)) // It is written twice, because a start drops a damaged last batch.
 }
 
-// Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its
-// vote, so never move a copy of a folder. It must reach one member at a known address or through its Peers. Start no
-// empty server at its old address until Status has the new one: that would replace it.
+// Move changes the folder of a stopped server so that the server can start at the address of cfg.Transport. The server
+// keeps its ID and its vote, so never move a copy of a folder. After its start, the server must reach one member, at an
+// address that it knows or through its Peers. Start no empty server at the old address until Status shows the new
+// address, because the empty server would replace the moved server.
 func Move(cfg Config) error { return offline(cfg, (*folder).move) }
 
 // simulated is a Transport of the lab, whose folder is on a virtual disk.

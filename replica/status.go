@@ -9,38 +9,40 @@ import (
 	"concord/raft"
 )
 
-// Status is a server's own view, which may be old.
+// Status is a server's own view of its cluster, which may be out of date.
 type Status struct {
 	Address string
-	// Cluster is the name of the server's cluster, if that has one. Its ID is Raft.Config.Cluster.
+	// Cluster is the name of the server's cluster, or "" if the cluster has no name. The cluster's ID is
+	// Raft.Config.Cluster.
 	Cluster string
-	// Leader is empty if the server knows none.
+	// Leader is the leader's address, or "" if the server knows no leader.
 	Leader string
 	// Voters and Nonvoters are the members as of the committed log, sorted. Both are empty until the server has joined.
 	Voters, Nonvoters []string
 	// Commands is the index of the last applied command.
 	Commands uint64
-	// Staleness bounds the age of a ReadStale that follows: the state has every command that was acknowledged so long
-	// before. It is the largest Duration until the server has caught up with a leader since its start.
+	// Staleness bounds the age of a ReadStale that follows: the state has every command that was acknowledged at least
+	// Staleness ago. It is the largest Duration until the server has caught up with a leader since its start.
 	Staleness time.Duration
-	// Stalled says what is stuck: the disk, the state machine or a Backup. It also says if the machine is far
-	// behind, or results are in dispute. It is empty while all work.
+	// Stalled says what is stuck: the disk, the state machine or a Backup. It also says whether the machine is far
+	// behind, or its results differ from another server's and await the voters' decision. It is empty while everything
+	// works.
 	Stalled  string
 	Counters Counters
 	// Raft has the terms, the log and, at the leader, the progress of each follower.
 	Raft raft.Status
 }
 
-// Counters count since the server's start, for your metrics.
+// Counters count events since the server's start, for your metrics.
 type Counters struct {
-	// LeaderChanges are the terms in which the server has known a leader.
+	// LeaderChanges counts the terms in which the server has known a leader.
 	LeaderChanges uint64
-	// Snapshots are those that let the log be compacted. FailedSnapshots could not be written, or were found
-	// damaged. Each is retried.
+	// Snapshots counts the snapshots that let the log be compacted. FailedSnapshots counts the snapshots that could not
+	// be written, or were found damaged. Each failed snapshot is retried.
 	Snapshots, FailedSnapshots uint64
-	// InstalledSnapshots came from a leader.
+	// InstalledSnapshots counts the snapshots that the server has received from a leader and installed.
 	InstalledSnapshots uint64
-	// Retries are the batches of commands that were sent again.
+	// Retries counts the batches of commands that were sent again.
 	Retries uint64
 	// Stalls is how often Status.Stalled was set.
 	Stalls uint64
@@ -48,7 +50,8 @@ type Counters struct {
 	DroppedMessages uint64
 }
 
-// Status returns this server's view without asking the others, and without waiting for its disk or its state machine.
+// Status returns this server's view without asking other servers, and without waiting for its disk or its state
+// machine.
 func (r *Replica) Status(ctx context.Context) (Status, error) {
 	response, err := r.call(ctx, &Request{kind: statusRequest})
 	status, _ := response.(Status)
