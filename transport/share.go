@@ -2,10 +2,11 @@ package transport
 
 import "sync"
 
-// Share splits an endpoint in two, so that the Raft driver and the gossip runner use one address. The half consensus
-// gets the classes Raft and RPC, and gossip all others. What arrives for a half that is not running is dropped.
+// Share splits an endpoint in two, so that the Raft driver and the gossip runner use one address. The endpoint
+// consensus gets the classes Raft and RPC, and the endpoint gossip gets all other classes. Envelopes that arrive for a
+// half that is not running are dropped.
 //
-// Use only the halves from then on. The endpoint starts with the first of them, and closes when both are closed.
+// Use only the two halves from then on. e is started when the first half is started, and closed when both are closed.
 func Share(e Endpoint) (consensus, gossip Endpoint) {
 	s := &shared{endpoint: e, open: 2}
 	s.consensus.shared, s.gossip.shared = s, s

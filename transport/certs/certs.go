@@ -1,6 +1,7 @@
-// Package certs has the certificates of an agent. It says which connections use TLS, and what each side has to prove.
+// Package certs holds the TLS certificates of an agent. It decides which connections use TLS, and how each side is
+// authenticated.
 //
-// A reload reads all files again. New connections then use what is in them, and connections that are open stay.
+// A reload reads all files again. New connections then use the new certificates, and open connections stay open.
 package certs
 
 import (
@@ -22,7 +23,7 @@ import (
 	"concord/ca"
 )
 
-// Errors about settings that cannot work. Their words are Consul's where it has any.
+// These errors report settings that cannot work. They have Consul's text where Consul has such an error.
 var (
 	ErrIncomingCA   = errors.New("VerifyIncoming set but no CA certificates were provided")
 	ErrIncomingCert = errors.New("VerifyIncoming requires either a Cert and Key pair in the configuration file, " +
@@ -37,17 +38,17 @@ var (
 // ownLifetime is that of a certificate that an agent makes for itself, again at each start.
 const ownLifetime = 10 * 365 * ca.Day
 
-// Settings are those of one section of the configuration.
+// Settings are the TLS settings of one section of the configuration: internal_rpc, https or grpc.
 type Settings struct {
-	// CAFile has the authorities to trust. Without one, all files of the folder CAPath do.
+	// CAFile has the CA certificates to trust. If it is empty, all files in the directory CAPath are trusted.
 	CAFile, CAPath    string
 	CertFile, KeyFile string
-	// MinVersion and CipherSuites are names of Consul, as Version and Suites read them.
+	// MinVersion and CipherSuites use Consul's names, which [Version] and [Suites] parse.
 	MinVersion, CipherSuites string
-	// VerifyIncoming refuses connections without a certificate of one of the authorities.
+	// VerifyIncoming refuses inbound connections without a certificate that a trusted CA has signed.
 	VerifyIncoming bool
-	// VerifyOutgoing lets this agent use TLS for the connections that it opens. VerifyServerHostname implies it. The other
-	// side must then be a server of the right datacenter, and so must be each one that sends Raft messages.
+	// VerifyOutgoing makes this agent use TLS for the connections that it opens. VerifyServerHostname implies that, and
+	// demands a server's certificate for the right datacenter from each peer that it dials or that sends Raft messages.
 	VerifyOutgoing, VerifyServerHostname bool
 }
 
@@ -57,22 +58,22 @@ type Config struct {
 	RPC, HTTPS, GRPC   Settings
 	// ServerName is the name that this agent expects of the services that it checks.
 	ServerName string
-	// Checks uses the agent's certificate for health checks.
+	// Checks makes health checks use the agent's certificate.
 	Checks bool
-	// Enrolls lets servers give certificates to client agents. Enroll lets a client agent ask for one.
+	// Enrolls lets a server issue certificates to client agents. Enroll lets a client agent request a certificate.
 	Enrolls, Enroll bool
-	// Introduces lets agents ask that have no gossip key yet either (auto_config).
+	// Introduces lets a server accept requests from agents that have no gossip key yet either (auto_config).
 	Introduces bool
 	// AnyDomain accepts the name of a server in any domain. It is for a CA that signs only for the servers of one cluster.
 	AnyDomain bool
 }
 
-// Store has the certificates that are in use now.
+// Store holds the certificates that an agent currently uses.
 type Store struct {
 	now atomic.Pointer[state]
 
-	// Changed is called when RPC has other settings or certificates, so that old connections can be replaced. It is set
-	// before anything changes.
+	// Changed is called when the settings or certificates for RPC have changed, so that old connections can be
+	// replaced. Set it before the first change.
 	Changed func()
 
 	doubts chan struct{} // see Doubts
@@ -84,12 +85,12 @@ type Store struct {
 	clients  []byte           // the authority that signs for client agents, as PEM
 }
 
-// Enrolled is what a server gave to a client agent.
+// Enrolled is the certificate and the settings that a server has issued to a client agent.
 type Enrolled struct {
 	Cert *tls.Certificate
-	// Servers are the authorities that sign for servers, as PEM. They may have changed since this agent got its files.
+	// Servers are the CA certificates that sign for servers, as PEM. They may be newer than this agent's files.
 	Servers []byte
-	// VerifyServerHostname is the setting of the server.
+	// VerifyServerHostname is the server's Settings.VerifyServerHostname.
 	VerifyServerHostname bool
 }
 
@@ -110,7 +111,7 @@ type section struct {
 	cert  *tls.Certificate
 }
 
-// Open reads all files.
+// Open reads all files that cfg names, and returns a Store with their certificates.
 func Open(cfg Config) (*Store, error) {
 	s := &Store{doubts: make(chan struct{}, 1)}
 	return s, s.Reload(cfg)
@@ -128,11 +129,11 @@ func (s *Store) Clone() *Store {
 // Reload reads all files again. After an error everything stays as it was.
 func (s *Store) Reload(cfg Config) error { return s.change(func() { s.cfg = cfg }) }
 
-// Use takes over what a server gave to this client agent.
+// Use makes this client agent use the certificate and the settings that a server has issued to it.
 func (s *Store) Use(e Enrolled) error { return s.change(func() { s.enrolled = e }) }
 
-// TrustClients takes certificates of an authority for those of client agents, and of nobody else. Only another
-// authority makes it read the files again.
+// TrustClients accepts the certificates that a CA has signed, but only as certificates of client agents. If the CA
+// differs from that of the last call, TrustClients also reads all files again.
 func (s *Store) TrustClients(authority []byte) error {
 	s.mu.Lock()
 	same := bytes.Equal(s.clients, authority)
@@ -314,13 +315,13 @@ func (s *section) server() *tls.Config {
 	return c
 }
 
-// Expiry is when the first of the agent's certificates ends; zero: there is none.
+// Expiry returns when the first of the agent's certificates expires, or the zero time if the agent has none.
 func (s *Store) Expiry() (end time.Time) {
 	end, _ = s.Validity()
 	return end
 }
 
-// Validity is Expiry, and how long that certificate is valid in all.
+// Validity returns the same time as Expiry, and the whole lifetime of that certificate.
 func (s *Store) Validity() (end time.Time, whole time.Duration) {
 	for _, own := range s.InUse() {
 		if end.IsZero() || own.Cert.NotAfter.Before(end) {
@@ -332,8 +333,8 @@ func (s *Store) Validity() (end time.Time, whole time.Duration) {
 
 // Own is a certificate of the agent.
 type Own struct {
-	For  string // internal_rpc, https or grpc: the first section that has it
-	File string // empty: a server gave it
+	For  string // internal_rpc, https or grpc: the first section that uses the certificate
+	File string // the certificate's file, or "" if a server has issued the certificate
 	Cert *x509.Certificate
 }
 
@@ -348,14 +349,15 @@ func (s *Store) InUse() (all []Own) {
 	return all
 }
 
-// Incoming is for connections that others open to the server port; nil: this agent has no certificate. required: it
-// refuses those without TLS.
+// Incoming returns the configuration for inbound connections to the server port, or nil if this agent has no
+// certificate. required reports whether connections without TLS are refused.
 func (s *Store) Incoming() (c *tls.Config, required bool) {
 	now := s.now.Load()
 	return now.onRPC, now.rpc.VerifyIncoming
 }
 
-// Outgoing is for connections to the servers of a datacenter (empty: this one); nil: they are plain.
+// Outgoing returns the configuration for connections to the servers of a datacenter, or nil if those connections do not
+// use TLS. An empty datacenter means the agent's own.
 func (s *Store) Outgoing(datacenter string) *tls.Config {
 	now := s.now.Load()
 	if !now.rpc.VerifyOutgoing {
@@ -402,8 +404,8 @@ func verifyFor(use x509.ExtKeyUsage, peer tls.ConnectionState, roots *x509.CertP
 	return err
 }
 
-// HTTPS is for the HTTPS API. Each new connection gets the certificate that is in use then. With ErrNoCert there is
-// none yet: a reload can bring one, and until then no connection succeeds.
+// HTTPS returns the configuration for the HTTPS API. Each new connection gets the current certificate. ErrNoCert means
+// that there is no certificate yet: c is still usable, but no connection succeeds until a reload brings a certificate.
 func (s *Store) HTTPS() (c *tls.Config, err error) {
 	if now := s.now.Load(); now.onWeb == nil && !now.cfg.Enroll {
 		err = ErrNoCert
@@ -416,7 +418,7 @@ func (s *Store) HTTPS() (c *tls.Config, err error) {
 	}}, err
 }
 
-// GRPC is for the TLS port of the gRPC API. Each new connection gets the certificate that is in use then.
+// GRPC returns the configuration for the TLS port of the gRPC API. Each new connection gets the current certificate.
 func (s *Store) GRPC() *tls.Config {
 	return &tls.Config{NextProtos: []string{"h2"}, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		return s.now.Load().onGRPC, nil
@@ -444,14 +446,14 @@ func (s *Store) unsigned(name string) (*tls.Certificate, error) {
 	return s.own, err
 }
 
-// Check is CheckHost for a check that expects ServerName, unless it names its service.
+// Check is like CheckHost without a host. The certificate must be for name or, if that is empty, for Config.ServerName.
 func (s *Store) Check(name string, believe bool) *tls.Config {
 	return s.CheckHost("", cmp.Or(name, s.now.Load().cfg.ServerName), believe)
 }
 
-// CheckHost is for the connections of a health check to a host; nil: checks do not use the agent's certificate. The
-// check may name its service or believe any certificate. Otherwise the certificate must be for the host, or for
-// ServerName. Each new connection uses the files that count then.
+// CheckHost returns the configuration for a health check's connections to host, or nil if Config.Checks is not set.
+// With believe, any certificate is accepted. Otherwise the certificate must be for name or, if name is empty, for host
+// or Config.ServerName. Each new connection uses the agent's current certificates.
 func (s *Store) CheckHost(host, name string, believe bool) *tls.Config {
 	now := s.now.Load()
 	if !now.cfg.Checks {

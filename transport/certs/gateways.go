@@ -10,21 +10,23 @@ import (
 	"concord/transport"
 )
 
-// AnyServer stands for each server of a datacenter, in the place of a node's name.
+// AnyServer takes the place of a node's name, and means any server of a datacenter.
 const AnyServer = "_any"
 
 var fitName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]*(\.[A-Za-z0-9_-]+)*$`)
 
-// FitsGateways tells whether the name of a node can be part of one in TLS.
+// FitsGateways reports whether a node's name can be part of a TLS server name (SNI), by which gateways route.
 func FitsGateways(node string) bool { return fitName.MatchString(node) }
 
-// AtGateways is the name by which Concord's mesh gateways know a server. No certificate needs to have it. It ignores the
-// domain, because a gateway must forward only names that the servers of all releases take for gateway traffic.
+// AtGateways returns the TLS server name by which Concord's mesh gateways know a server. No certificate needs to have
+// that name. The name ignores the configured domain, because a gateway must forward only names that the servers of all
+// releases recognize as gateway traffic.
 func AtGateways(node, datacenter string) string {
 	return strings.ToLower(node) + ".server." + datacenter + ".consul"
 }
 
-// AtConsulGateways turns a result of AtGateways into the name by which a gateway at Consul's agent knows that server.
+// AtConsulGateways turns a result of AtGateways into the name by which a gateway that a Consul agent configures knows
+// that server.
 func (s *Store) AtConsulGateways(name, datacenter string) string {
 	node, server := strings.TrimSuffix(name, AtGateways("", datacenter)), s.now.Load().serverName(datacenter)
 	if node != AnyServer {
@@ -33,8 +35,9 @@ func (s *Store) AtConsulGateways(name, datacenter string) string {
 	return strings.ToLower(server)
 }
 
-// ThroughGateway tells whether a peer that asks for a name comes through a gateway, and so needs a server's certificate.
-// Consul's name for any server is not among these, because all agents of this datacenter ask for it in TLS.
+// ThroughGateway reports whether a peer that asks for this TLS server name comes through a gateway, and so needs a
+// server's certificate. It is false for Consul's name for any server of this datacenter, because all local agents ask
+// for that name too.
 func (s *Store) ThroughGateway(name string) bool { return s.now.Load().cfg.throughGateway(name) }
 
 func (cfg *Config) throughGateway(name string) bool {

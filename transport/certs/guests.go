@@ -11,11 +11,11 @@ const (
 	introducing = "concord/introduce" // it has no gossip key either
 )
 
-// ErrNoEnrolling says that a server gives no certificates. The first words are Consul's.
+// ErrNoEnrolling means that a server does not issue certificates to client agents. Its text begins like Consul's.
 var ErrNoEnrolling = errors.New("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint: " +
 	"set auto_encrypt.allow_tls on the servers")
 
-// ErrNoIntroducing says that a server believes no intro tokens.
+// ErrNoIntroducing means that a server does not accept the intro tokens of auto_config.
 var ErrNoIntroducing = errors.New("auto_config is not enabled on the server: " +
 	"set auto_config.authorization on the servers")
 
@@ -39,17 +39,19 @@ func (cfg *Config) forGuests(c *tls.Config) func(*tls.ClientHelloInfo) (*tls.Con
 	}
 }
 
-// IsGuest tells whether the peer may only ask for a certificate.
+// IsGuest reports whether the peer is a guest: an agent that has connected only to request a certificate, and may do
+// nothing else.
 func (s *Store) IsGuest(peer tls.ConnectionState) bool {
 	return peer.NegotiatedProtocol == enrolling || s.IsNewcomer(peer)
 }
 
-// IsNewcomer tells whether the peer is a guest without a gossip key.
+// IsNewcomer reports whether the peer is a guest (see [Store.IsGuest]) that has no gossip key either.
 func (s *Store) IsNewcomer(peer tls.ConnectionState) bool {
 	return peer.NegotiatedProtocol == introducing
 }
 
-// Renews is the node, as NAME.DATACENTER, that a guest has a valid certificate of the cluster for; empty: none.
+// Renews returns the node, as NAME.DATACENTER, for which the peer has shown a valid client agent's certificate of this
+// cluster. It returns "" if the peer has shown no such certificate.
 func (s *Store) Renews(peer tls.ConnectionState) string {
 	if verify(peer, s.now.Load().clients, "") != nil {
 		return ""
@@ -57,7 +59,8 @@ func (s *Store) Renews(peer tls.ConnectionState) string {
 	return nodeIn(peer)
 }
 
-// Doubt notes that a handshake with a server has failed, or that the server has other certificates now.
+// Doubt signals on [Store.Doubts] that a handshake with a server has failed, or that the server's certificates have
+// changed.
 func (s *Store) Doubt() {
 	select {
 	case s.doubts <- struct{}{}:
@@ -65,14 +68,15 @@ func (s *Store) Doubt() {
 	}
 }
 
-// Doubts has something after a Doubt. There may be new authorities for servers, or another one for client agents since
-// a snapshot was restored.
+// Doubts returns a channel that receives a value after a call of Doubt. The agent's certificates may then be out of
+// date: there may be new CAs for servers, or a restored snapshot may have changed the CA for client agents.
 func (s *Store) Doubts() <-chan struct{} { return s.doubts }
 
-// Visit is for a connection to a server that is to give a certificate. It verifies the server like all others.
+// Visit returns the configuration for a connection on which this agent requests a certificate from a server. The server
+// is verified as with [Store.Outgoing].
 func (s *Store) Visit() *tls.Config { return s.visit(enrolling, ErrNoEnrolling) }
 
-// Introduction is the same for an agent that has no gossip key, and no certificate that counts.
+// Introduction is like Visit, for an agent that has neither a gossip key nor a valid certificate (auto_config).
 func (s *Store) Introduction() *tls.Config { return s.visit(introducing, ErrNoIntroducing) }
 
 func (s *Store) visit(protocol string, refused error) *tls.Config {
@@ -93,7 +97,8 @@ func (s *Store) visit(protocol string, refused error) *tls.Config {
 	return c
 }
 
-// ServerAuthorities are those that sign for servers, as PEM, and whether agents have to look for the names of servers.
+// ServerAuthorities returns the CA certificates that sign for servers, as PEM, and whether agents must verify the host
+// names of servers.
 func (s *Store) ServerAuthorities() (authorities []byte, verifyHostname bool) {
 	now := s.now.Load()
 	return now.rpc.pem, now.rpc.VerifyServerHostname

@@ -24,15 +24,15 @@ const (
 	idPath     = "/id/"
 )
 
-// AgentURI names a client agent in its certificate.
+// AgentURI returns the SPIFFE ID that names a client agent in its certificate.
 func AgentURI(trustDomain, datacenter, node string) *url.URL {
 	return &url.URL{Scheme: "spiffe", Host: trustDomain, Path: agentPath + datacenter + idPath + node}
 }
 
-// Identify tells who a peer is. It is an error if the peer may not send messages of a class.
+// Identify returns the peer's identity, or an error if the peer may not send messages of the class.
 //
-// The handshake has verified the certificate, if verify_incoming is on. Otherwise a peer may as well have come without
-// TLS, so what its certificate says can only take rights away.
+// If verify_incoming is on, the handshake has verified the certificate. Otherwise the peer could as well have connected
+// without TLS, so its certificate can only reduce its rights.
 func (s *Store) Identify(class transport.Class, peer tls.ConnectionState) (who transport.Identity, err error) {
 	now := s.now.Load()
 	if err := now.checkMesh(peer); err != nil {

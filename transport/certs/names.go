@@ -11,7 +11,7 @@ import (
 var versions = map[string]uint16{"": tls.VersionTLS12, "TLS_AUTO": tls.VersionTLS12, "TLSv1_0": tls.VersionTLS10,
 	"TLSv1_1": tls.VersionTLS11, "TLSv1_2": tls.VersionTLS12, "TLSv1_3": tls.VersionTLS13}
 
-// Version is the version of TLS with a name.
+// Version returns the TLS version that has this name in Consul's configuration, such as "TLSv1_2".
 func Version(name string) (uint16, error) {
 	if v, ok := versions[name]; ok {
 		return v, nil
@@ -20,10 +20,11 @@ func Version(name string) (uint16, error) {
 		"please specify one of [TLS_AUTO, TLSv1_0, TLSv1_1, TLSv1_2, TLSv1_3]", name)
 }
 
-// ErrSuites13 refuses a choice that TLS 1.3 does not have.
+// ErrSuites13 is the error for configuring cipher suites with TLS 1.3, which does not let them be chosen.
 var ErrSuites13 = errors.New("TLS 1.3 cipher suites are not configurable")
 
-// Suites are the cipher suites in a list of names with commas; nil: there are none in it, so the default counts.
+// Suites parses a comma-separated list of the names of cipher suites. For an empty list it returns nil, which selects
+// the default suites.
 func Suites(names string) (ids []uint16, err error) {
 	known := map[string]uint16{}
 	for _, s := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {

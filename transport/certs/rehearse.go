@@ -8,9 +8,9 @@ import (
 	"concord/transport"
 )
 
-// Rehearse tells why an agent with the same settings would refuse this one's certificate; nil: it would not. It checks
-// only what those settings verify. A certificate that a server gave is left out, because the servers trust its
-// authority without a file.
+// Rehearse returns the error with which another agent with the same settings would refuse this agent's certificate, or
+// nil if it would accept the certificate. server says whether this agent is a server. Rehearse checks only what the
+// settings verify. It skips a certificate that a server has issued, because the servers trust that CA without a file.
 func (s *Store) Rehearse(server bool) error {
 	now := s.now.Load()
 	if now.rpc.CertFile == "" || !now.rpc.VerifyOutgoing {
@@ -40,7 +40,8 @@ func (s *Store) Rehearse(server bool) error {
 	return nil
 }
 
-// Admits tells why this agent would refuse a connection that a peer opened with its certificate; nil: it would not.
+// Admits returns the error with which this agent would refuse an inbound connection with the peer's certificate, or nil
+// if it would accept the connection.
 func (s *Store) Admits(class transport.Class, peer tls.ConnectionState) error {
 	now := s.now.Load()
 	if !now.rpc.VerifyIncoming && !now.rpc.VerifyServerHostname {

@@ -2,10 +2,11 @@
 // the virtual time of testing/synctest, if it is made inside the bubble.
 //
 // Any string is an address. Envelopes arrive at once and in order, unless [Network.Isolate] has cut an address off, or
-// the receiver is so slow that its queue is full. The network has no delays and no random faults: sim/lab has those.
+// the receiver is so slow that its queue is full. The network has no delays and no random faults: use sim/lab for
+// delays and faults.
 //
-// Conn is always 0. A stream envelope to an address without an endpoint causes a Refused event, and one that is
-// dropped for another reason an Unreachable event.
+// Envelope.Conn is always 0. A stream envelope to an address without an endpoint causes a Refused event, and a stream
+// envelope that is dropped for another reason causes an Unreachable event.
 package memory
 
 import (
@@ -50,8 +51,9 @@ func (n *Network) Endpoint(addr transport.Addr) transport.Endpoint {
 	return e
 }
 
-// Isolate drops all that is sent between an address and the others, until heal is called. It outlasts a restart of the
-// endpoint. An address that was isolated twice must be healed twice. Calling one heal again does nothing.
+// Isolate drops all that is sent between an address and all other addresses, until heal is called. The isolation
+// outlasts a restart of the endpoint. An address that was isolated twice must be healed twice. Calling one heal again
+// does nothing.
 func (n *Network) Isolate(addr transport.Addr) (heal func()) {
 	add := func(d int) {
 		n.mu.Lock()

@@ -12,12 +12,13 @@ import (
 
 // Bound is a network whose connections leave from one address of the host, as firewalls may demand.
 //
-// That address may not lead everywhere, for example not to another datacenter. Where it does not, the routes choose.
+// Some destinations, such as another datacenter, may be unreachable from that address. For such a destination, the
+// routing table chooses the local address.
 type Bound struct {
 	Network
-	// From is the address. If it is zero or unspecified, the routes always choose.
+	// From is the local address. If it is zero or unspecified, the routing table always chooses the address.
 	From netip.Addr
-	// Detoured, if not nil, hears that only a connection from another address succeeded.
+	// Detoured, if not nil, is called when a connection to the address to succeeded only from another local address.
 	Detoured func(from netip.Addr, to string)
 }
 

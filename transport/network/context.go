@@ -4,7 +4,8 @@ import "context"
 
 type contextKey struct{}
 
-// NewContext carries a network to code that is set up before its host is known, such as the handler of a watch.
+// NewContext returns a context that carries n. It passes a network to code that is set up before its host is known,
+// such as the handler of a watch.
 func NewContext(ctx context.Context, n Network) context.Context {
 	return context.WithValue(ctx, contextKey{}, n)
 }

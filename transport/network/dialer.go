@@ -11,9 +11,11 @@ import (
 type Dialer struct {
 	Network Network
 	Options
-	// Timeout bounds the opening of a connection, with its handshake; 0: only the context does.
+	// Timeout bounds the opening of a connection, including its TLS handshake. If it is 0, only the context bounds
+	// that.
 	Timeout time.Duration
-	// TLS makes each connection a *tls.Conn; nil: they are plain. Without a ServerName, the dialled host is verified.
+	// TLS, if not nil, makes each connection a *tls.Conn. Without a ServerName, the certificate is verified for the
+	// dialled host.
 	TLS *tls.Config
 }
 

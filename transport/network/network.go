@@ -1,5 +1,6 @@
-// Package network is the one way to sockets and host names. A program that takes a [Network] runs on the sockets of the
-// operating system, or on a network in memory in the virtual time of testing/synctest.
+// Package network is the interface through which Concord opens all sockets and resolves all host names. A program that
+// takes a [Network] runs on the sockets of the operating system, or on a network in memory in the virtual time of
+// testing/synctest.
 package network
 
 import (
@@ -9,7 +10,7 @@ import (
 	"time"
 )
 
-// Network is a host's access to a network. Wherever one is asked for, nil means that of the operating system.
+// Network is a host's access to a network. Wherever a Network is asked for, nil means the operating system's network.
 //
 // Addresses are "host:port", and errors are those of package net. Connections and sockets report their addresses as
 // *net.TCPAddr and *net.UDPAddr.
@@ -31,11 +32,12 @@ type Resolver interface {
 	LookupSRV(ctx context.Context, name string) ([]*net.SRV, error)
 }
 
-// Options are those of a connection.
+// Options are the settings of one connection or listener.
 type Options struct {
-	// From is the local address. If it is zero or unspecified, the routes decide.
+	// From is the local address. If it is zero or unspecified, the routing table decides.
 	From netip.Addr
-	// KeepAlive is how long a connection may be idle before it is probed; 0: 15 s; negative: never.
+	// KeepAlive is how long a connection may be idle before TCP probes it. Zero means 15 s, and a negative value turns
+	// the probes off.
 	KeepAlive time.Duration
 	// Allow may refuse a destination. It sees each address after the name was resolved, so no name gets around it.
 	Allow func(netip.Addr) error

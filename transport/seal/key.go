@@ -11,7 +11,7 @@ import (
 	"fmt"
 )
 
-// ErrKeySize is returned by NewKey, in memberlist's words.
+// ErrKeySize is returned by NewKey for a secret of the wrong length. Its text is that of hashicorp/memberlist.
 var ErrKeySize = errors.New("key size must be 16, 24 or 32 bytes")
 
 // Key is a secret for AES-128, AES-192 or AES-256. Printed, it shows its fingerprint, never the secret.
@@ -68,5 +68,5 @@ func (k *Key) Derive(purpose string) [sha256.Size]byte {
 // String is the key's fingerprint.
 func (k *Key) String() string { return "key " + hex.EncodeToString(k.sum[:FingerprintSize]) }
 
-// GoString is the same for %#v.
+// GoString returns the key's fingerprint, so that %#v does not print the secret.
 func (k *Key) GoString() string { return k.String() }

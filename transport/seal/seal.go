@@ -25,18 +25,19 @@ import (
 	"slices"
 )
 
-// Form is how a message is packed. The first byte tells it; the plain codec's own versions are below 0x80.
+// Form is how a message is packed. The message's first byte gives the form. A plain message begins with its codec's
+// version, which is below 0x80.
 type Form byte
 
 const (
 	// Plain is neither sealed nor labelled.
 	Plain Form = 0
-	// Labelled has the fingerprint of a label before the plain message. It keeps unencrypted pools apart, and proves
-	// nothing.
+	// Labelled has the fingerprint of a label before the plain message. It keeps unencrypted pools apart, but
+	// authenticates nothing.
 	Labelled Form = 0xe0
 	// Sealed is encrypted and authenticated.
 	Sealed Form = 0xe1
-	// Unknown is from a release that this one does not understand.
+	// Unknown is the form of a message from a release whose format this release does not understand.
 	Unknown Form = 0xff
 )
 
@@ -57,18 +58,18 @@ type Kind byte
 const (
 	Datagram Kind = iota + 1
 	Stream
-	// Secret is for messages between members of a pool that do not travel by gossip, and that nobody else may see.
+	// Secret is for messages between members of a pool that do not travel by gossip, and that only members may read.
 	Secret
 )
 
 const (
-	// FingerprintSize is how many bytes name a key, and how many a label.
+	// FingerprintSize is the length in bytes of the fingerprint of a key or a label.
 	FingerprintSize = 4
 	labelledHeader  = 1 + FingerprintSize
 	sessionAt       = 1 + 2*FingerprintSize
 	header          = sessionAt + 8 + 4
 	tagSize         = 16
-	// Overhead is how many bytes longer a sealed message is.
+	// Overhead is how many bytes longer a sealed message is than its payload.
 	Overhead = header + tagSize
 	// MaxLabel is the longest label in bytes.
 	MaxLabel = 255
@@ -83,7 +84,7 @@ var (
 	ErrUnknownKey = errors.New("seal: encrypted with a key that is not in the keyring")
 	// ErrForged is returned for a message that was changed on its way, or was never sealed with the key.
 	ErrForged = errors.New("seal: forged or damaged message")
-	// ErrReplayed is returned for a message that was received before, or that is too old to tell.
+	// ErrReplayed is returned for a message that was received before, or that is too old to be told from a replay.
 	ErrReplayed = errors.New("seal: replayed or very late message")
 	// ErrConfig is wrapped by the errors of New.
 	ErrConfig = errors.New("seal: bad configuration")
@@ -94,10 +95,10 @@ type Config struct {
 	// Label names the pool: a message of a pool with another label is refused, even with the same key. At most MaxLabel
 	// bytes.
 	Label string
-	// Random gives session numbers. In the product it is crypto/rand's Reader.
+	// Random is the source of session numbers. In production, use crypto/rand.Reader.
 	Random io.Reader
-	// MaxSessions bounds the senders with a remembered window. Each life of a member has two: one for datagrams, one for
-	// streams.
+	// MaxSessions bounds the number of senders' sessions for which the Sealer keeps a replay window. Each start of a
+	// member begins two sessions: one for datagrams, and one for streams.
 	MaxSessions int
 }
 
@@ -133,7 +134,8 @@ func New(cfg Config) (*Sealer, error) {
 	return s, nil
 }
 
-// Renew begins new sessions. It fails with the error of Random; sessions that were not renewed go on.
+// Renew begins a new session for each Kind. If Config.Random fails, Renew returns its error, and the sessions that were
+// not renewed stay in use.
 func (s *Sealer) Renew() error {
 	for _, k := range []Kind{Datagram, Stream, Secret} {
 		if err := s.renew(k); err != nil {
@@ -189,7 +191,8 @@ func (s *Sealer) associated(head []byte, kind Kind) []byte {
 	return append(a, s.label...)
 }
 
-// Open returns the payload of a sealed message, in memory of its own. The error says why it must be dropped.
+// Open decrypts a sealed message with one of the keys, and returns the payload in newly allocated memory. An error says
+// why the message must be dropped.
 func (s *Sealer) Open(keys []*Key, kind Kind, data []byte) ([]byte, error) {
 	if len(data) < Overhead || Form(data[0]) != Sealed {
 		return nil, ErrTruncated
@@ -217,7 +220,8 @@ func (s *Sealer) Open(keys []*Key, kind Kind, data []byte) ([]byte, error) {
 	return nil, err
 }
 
-// AppendLabel appends a plain payload with the pool's label to dst; without a label just the payload.
+// AppendLabel appends an unencrypted payload to dst, after the fingerprint of the pool's label. If the pool has no
+// label, it appends only the payload.
 func (s *Sealer) AppendLabel(dst, payload []byte) []byte {
 	if s.label != "" {
 		dst = append(append(dst, byte(Labelled)), s.mark[:]...)
@@ -225,7 +229,8 @@ func (s *Sealer) AppendLabel(dst, payload []byte) []byte {
 	return append(dst, payload...)
 }
 
-// CheckLabel returns the payload of a message that is not sealed, if its label is the pool's. It aliases data.
+// CheckLabel returns the payload of a message that is not sealed, if its label is the pool's. The payload shares memory
+// with data.
 func (s *Sealer) CheckLabel(data []byte) ([]byte, error) {
 	labelled := FormOf(data) == Labelled
 	switch {

@@ -8,9 +8,9 @@
 // the request's connection. Failures of streams cause events.
 //
 // UDP carries the class Gossip between IP addresses. The From of such a datagram is its source address, which a NAT may
-// have changed. All other datagrams travel over TCP, and with Secret or TLS all do, because UDP would bypass them. That
-// takes a connection for each pair of members. So give a large gossip pool an endpoint without either, and protect it
-// with gossip.Config.Keyring.
+// have changed. All other datagrams travel over TCP, and with Secret or TLS every datagram does, because UDP would
+// bypass that protection. Gossip then takes a connection for each pair of members. So give a large gossip pool an
+// endpoint without Secret and TLS, and protect it with gossip.Config.Keyring.
 package sockets
 
 import (
@@ -32,7 +32,7 @@ import (
 
 // Config has the optional settings of an endpoint.
 type Config struct {
-	// Advertise is the host and port at which others reach the endpoint. The host is an IP address or a name, and port 0
+	// Advertise is the host and port at which peers reach the endpoint. The host is an IP address or a name, and port 0
 	// means the port that the endpoint listens at. The default is the listen address, unless that is a wildcard.
 	Advertise transport.Addr
 	// Secret authenticates connections: both sides prove that they know it, without sending it. It has at least 16
@@ -42,11 +42,11 @@ type Config struct {
 	// of a certificate of that CA is admitted, whatever name it has, unless you set ServerName or VerifyConnection. An
 	// endpoint both dials and accepts, so its certificate needs the extended key usages clientAuth and serverAuth.
 	TLS *tls.Config
-	// Network has the sockets; nil: the operating system.
+	// Network opens the sockets. If it is nil, the operating system's network is used.
 	Network network.Network
-	// Log gets warnings, such as of refused connections, at a limited rate. One about a certificate has a remedy. If Log
-	// is nil, slog.Default() gets fewer of them: a lasting problem is repeated after pauses that double, and a peer that
-	// stops is no problem. To drop them all, use slog.DiscardHandler.
+	// Log gets warnings, such as about refused connections, at a limited rate. A warning about a certificate includes a
+	// remedy. If Log is nil, slog.Default() gets fewer warnings: a lasting problem is repeated after pauses that
+	// double, and a peer that stops is not reported. To drop all warnings, use slog.DiscardHandler.
 	Log *slog.Logger
 }
 
@@ -67,7 +67,7 @@ const (
 	minSecret = 16
 )
 
-// Listen opens an endpoint at "host:port". Port 0 picks a free port, which Address then has.
+// Listen opens an endpoint at "host:port". Port 0 picks a free port, which Address then returns.
 func (c Config) Listen(address string) (*Endpoint, error) {
 	host, port, err := split(address)
 	if err != nil {

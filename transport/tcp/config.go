@@ -14,89 +14,101 @@ import (
 	"concord/transport/network"
 )
 
-// Encryption says which connections use TLS. Its answers may change: a connection outlives them.
+// Encryption says which connections use TLS. The results of its methods may change over time, and such a change does
+// not affect open connections.
 type Encryption interface {
-	// Incoming is for connections that others open; nil: this side has no certificate. required: it refuses plain ones.
+	// Incoming returns the configuration for inbound connections, or nil if this side has no certificate. required
+	// reports whether connections without TLS are refused.
 	Incoming() (c *tls.Config, required bool)
-	// Outgoing is for connections to a datacenter, or the own one if it is empty; nil: they are plain.
+	// Outgoing returns the configuration for connections to a datacenter, or nil if those connections do not use TLS.
+	// An empty datacenter means this side's own.
 	Outgoing(datacenter string) *tls.Config
-	// Identify tells who a peer is. It is an error if the peer may not send messages of a class.
+	// Identify returns the peer's identity, or an error if the peer may not send messages of the class.
 	Identify(class transport.Class, peer tls.ConnectionState) (transport.Identity, error)
-	// Doubt hears that a handshake has failed, or that a peer has other certificates now. This side may need others, too.
+	// Doubt is called when a handshake has failed, or when a peer's certificates have changed. This side may then need
+	// new certificates too.
 	Doubt()
-	// IsGuest tells whether a peer asks for a certificate. It may do nothing else.
+	// IsGuest reports whether the peer is a guest: it has connected only to request a certificate, and may do nothing
+	// else.
 	IsGuest(peer tls.ConnectionState) bool
-	// IsNewcomer tells whether a guest has no gossip key either. It proves in its question who it is.
+	// IsNewcomer reports whether the peer is a guest that has no gossip key either. Such a peer authenticates itself in
+	// its request.
 	IsNewcomer(peer tls.ConnectionState) bool
 }
 
-// Config is how a Transport listens, and its bounds. Zero means the default.
+// Config is how a Transport listens, and its bounds. A field that is zero gets its default.
 type Config struct {
-	// Network has the sockets; nil: the operating system.
+	// Network opens the sockets. If it is nil, the operating system's network is used.
 	Network network.Network
-	// Listen is the address to listen at; empty: only connections that this side opens.
+	// Listen is the address to listen at. If it is empty, the transport has only the connections that it opens itself.
 	Listen string
-	// Advertise is this side's own address as others see it; a label if there is no listener.
+	// Advertise is this side's own address as its peers see it. Without a listener, it is only a label.
 	Advertise transport.Addr
-	// Names are the addresses under which others may dial this side. It refuses a connection for another address. None:
-	// any address will do.
+	// Names are the addresses under which peers may dial this side. The transport refuses a connection that is meant
+	// for another address. If Names is empty, any address is accepted.
 	Names []transport.Addr
-	// Credentials returns the present ones. Both sides prove them before they send or believe anything; nil: there are
-	// none. They may change: a connection outlives the credentials that it was opened with.
+	// Credentials returns the current secrets, with which both sides authenticate before they send or accept any
+	// message. If it is nil, there are no secrets. The result may change: an open connection outlives the credentials
+	// that it was opened with.
 	Credentials func() transport.Credentials
-	// TLS encrypts connections; nil: they are plain.
+	// TLS encrypts connections. If it is nil, connections do not use TLS.
 	TLS Encryption
-	// AwaitsCertificate tells that this side has no valid certificate, and has asked for one. While that holds, a peer
-	// that has refused a handshake is left alone for up to a minute; nil: it never holds.
+	// AwaitsCertificate, if not nil, reports whether this side has no valid certificate and has requested one. While it
+	// returns true, the transport waits up to a minute before it redials a peer that has refused a handshake.
 	AwaitsCertificate func() bool
-	// Detours lead to the peers in other datacenters, and need TLS; nil: these are dialled like all others.
+	// Detours routes connections to other datacenters through gateways, and needs TLS. If it is nil, peers in other
+	// datacenters are dialled directly.
 	Detours Detours
-	// Guests takes the connections of guests, after the introduction, if there is one. The connection ends when it
-	// returns.
+	// Guests serves the connection of a guest (see [Encryption]), after the hello, if there is one. The connection is
+	// closed when Guests returns.
 	Guests func(net.Conn, tls.ConnectionState)
-	// Joiners takes the connections that begin with TLS at a port without TLS, before any introduction. Each ends when it
-	// returns; nil: they are refused.
+	// Joiners serves a connection that begins with a TLS handshake although the field TLS is nil, before any hello. The
+	// connection is closed when Joiners returns. If Joiners is nil, such connections are refused.
 	Joiners func(net.Conn)
-	// Foreign lets another protocol share the port. It gets the connections that begin neither with this protocol nor with
-	// TLS, with their first byte still to be read. They have no deadline, count toward MaxConns and MaxConnsPerIP, and end
-	// when it returns. It returns false, and reads nothing, if the byte is not of its protocol either.
+	// Foreign lets another protocol share the port. It gets the connections that begin neither with this protocol nor
+	// with TLS, with their first byte still to be read. These connections have no deadline, count toward MaxConns and
+	// MaxConnsPerIP, and are closed when Foreign returns. Foreign returns false, and reads nothing, if the byte is not
+	// of its protocol either.
 	Foreign func(c net.Conn, first byte) bool
-	// Preconnect opens the other Raft connections to a peer as soon as there is one, and not each for its first message.
-	// It is for programs that use the lane Urgent.
+	// Preconnect opens a peer's other Raft connections as soon as the first is open, instead of opening each for its
+	// first message. It is for programs that use the lane Urgent.
 	Preconnect bool
 	// MaxFrame bounds a payload in bytes.
 	MaxFrame int
-	// QueueLen and QueueBytes bound the messages that wait for one peer, including those being written. Only MaxHeld
-	// bounds responses.
+	// QueueLen and QueueBytes bound the messages that wait for one peer, including the messages being written. They do
+	// not apply to responses, which only MaxHeld bounds.
 	QueueLen, QueueBytes int
-	// MaxHeld bounds the bytes of answers that nobody reads, and of frames that do not end, over all connections.
+	// MaxHeld bounds the bytes, over all connections, of responses that peers have not read yet and of frames that have
+	// arrived only in part.
 	MaxHeld int
-	// MaxConns bounds the connections that others open, MaxConnsPerIP those from one address. Beyond that, silent ones are
-	// closed.
+	// MaxConns bounds the inbound connections, and MaxConnsPerIP the inbound connections from one IP address. At either
+	// limit, an idle connection is closed to make room. If no connection is idle, the new connection is refused.
 	MaxConns, MaxConnsPerIP int
-	// Descriptors lends connections beyond MaxConns; nil: nothing does.
+	// Descriptors, if not nil, lends file descriptors for connections beyond MaxConns.
 	Descriptors *DescriptorPool
 
 	// DialTimeout bounds the opening of a connection.
 	DialTimeout time.Duration
 	// BackoffMax bounds the pause between failed attempts to connect.
 	BackoffMax time.Duration
-	// WriteTimeout is how long a peer may accept nothing before this side gives up its connection.
+	// WriteTimeout is how long a peer may accept no bytes before this side closes the connection.
 	WriteTimeout time.Duration
 	// AckTimeout is how long the peer's machine may leave data unacknowledged before this side gives up the connection
-	// (RFC 5482, where the system has it). Without it, a connection would stay silent after a healed partition until the
-	// next retransmission, and the time between those has doubled all along.
+	// (RFC 5482, where the system has it). Without this timeout, a connection would stay silent after a healed
+	// partition until TCP's next retransmission, whose backoff has kept doubling during the partition.
 	AckTimeout time.Duration
-	// StallTimeout is how long a connection with unacknowledged data may be silent before another one is tried in its
-	// place (on Linux).
+	// StallTimeout is how long a connection with unacknowledged data may be silent before a new connection is tried in
+	// its place (on Linux).
 	StallTimeout time.Duration
-	// HelloTimeout bounds how long a stranger may take to introduce itself, and then to say something.
+	// HelloTimeout bounds how long a peer that has just connected may take to send its hello, and then its first
+	// message.
 	HelloTimeout time.Duration
 	// FrameTimeout is how long the rest of a frame that has begun may take to arrive.
 	FrameTimeout time.Duration
 	// IdleTimeout is how long a connection may be without a frame in either direction before it is closed.
 	IdleTimeout time.Duration
-	// RenewTimeout is how long others may take to replace their connections after Renew. It is longer than any request.
+	// RenewTimeout is how long peers may take to replace their connections after Renew. It should be longer than any
+	// request takes.
 	RenewTimeout time.Duration
 	// KeepAlive is how often an idle connection is probed by the system.
 	KeepAlive time.Duration
@@ -104,20 +116,21 @@ type Config struct {
 	Log hclog.Logger
 }
 
-// DescriptorPool has the file descriptors that the listeners of an agent share. Other programs need none.
+// DescriptorPool has the file descriptors that the listeners of an agent share. Programs other than Concord's agent
+// need no pool.
 type DescriptorPool = descriptors.Pool
 
-// Detours lead to the peers of other datacenters through gateways. A gateway passes a connection on by the name that it
-// asks for in TLS (SNI), and cannot read it.
+// Detours finds routes to the peers of other datacenters through gateways. A gateway forwards a connection by its TLS
+// server name (SNI), and cannot decrypt it.
 type Detours interface {
-	// To returns the way to an address in another datacenter. It is asked for each new connection. The transport never
-	// dials that address, so it may be a label.
+	// To returns the route to an address in another datacenter. It is called for each new connection. The transport
+	// never dials addr itself, so addr may be a label.
 	To(ctx context.Context, datacenter string, addr transport.Addr) (Detour, error)
-	// Silent hears that a gateway took no connection, or did not answer in time.
+	// Silent is called when a gateway did not accept a connection, or did not respond in time.
 	Silent(gateway string)
 }
 
-// Detour is the way to one peer.
+// Detour is the route to one peer through gateways.
 type Detour struct {
 	// Gateways are hosts with ports, in the order in which they are tried.
 	Gateways []string
@@ -125,7 +138,7 @@ type Detour struct {
 	Name string
 }
 
-// WithDefaults returns a copy in which what was zero has its default.
+// WithDefaults returns a copy of c in which the limits, timeouts and Log that were zero have their defaults.
 func (c Config) WithDefaults() Config {
 	d := c.inner().WithDefaults()
 	c.MaxFrame, c.QueueLen, c.QueueBytes = d.MaxFrame, d.QueueLen, d.QueueBytes

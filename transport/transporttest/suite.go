@@ -26,10 +26,11 @@ import (
 type Suite struct {
 	// New returns another endpoint on the same network, with a new address, and not started. The suite closes it.
 	New func(t *testing.T) transport.Endpoint
-	// Reopen returns a new endpoint at the address of a closed one. If it is nil, restarts are not checked.
+	// Reopen returns a new endpoint at the address of a closed endpoint. If it is nil, restarts are not checked.
 	Reopen func(t *testing.T, addr transport.Addr) transport.Endpoint
 	// Advance is for simulated networks. It lets a little virtual time pass, and may call handlers. The suite calls it
-	// again and again while it waits, from the test's goroutine. It then never calls Send concurrently.
+	// again and again while it waits, from the test's goroutine. If Advance is set, the suite never calls Send
+	// concurrently.
 	Advance func()
 }
 

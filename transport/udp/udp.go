@@ -20,7 +20,7 @@ import (
 const Overhead = datagram.Overhead
 
 // BufferSize is the size of the buffers for Receive, Send and TrySend. It is one byte more than the largest datagram,
-// to recognize those that are too large.
+// to recognize datagrams that are too large.
 const BufferSize = datagram.BufferSize
 
 // ErrTooLarge is returned for a payload that does not fit into a datagram.
@@ -35,13 +35,13 @@ type Stats struct {
 // Transport is a transport.Transport over UDP.
 type Transport struct{ inner *datagram.Transport }
 
-// New returns a transport that listens at the address, but neither delivers nor sends before Start. Its datagrams have
-// the class.
+// New returns a transport that listens at the address, but neither delivers nor sends before Start. The envelopes that
+// it delivers have the given class.
 func New(listen string, class transport.Class, log hclog.Logger) (*Transport, error) {
 	return NewOn(nil, listen, class, log)
 }
 
-// NewOn is New on a network; nil: that of the operating system.
+// NewOn is like New, on the network n. If n is nil, the operating system's network is used.
 func NewOn(n network.Network, listen string, class transport.Class, log hclog.Logger) (*Transport, error) {
 	inner, err := datagram.New(n, listen, class, log)
 	if err != nil {
@@ -54,7 +54,8 @@ func NewOn(n network.Network, listen string, class transport.Class, log hclog.Lo
 func (t *Transport) Addr() net.Addr { return t.inner.Addr() }
 
 // Share lets another protocol use the port. Call it before Start. foreign gets the datagrams that do not begin with the
-// magic byte. It returns false if they are not of its protocol either. It must neither wait nor keep the bytes.
+// magic byte. foreign returns false if a datagram is not of its protocol either. It must neither block nor keep the
+// bytes.
 func (t *Transport) Share(foreign func(datagram []byte, from netip.AddrPort) bool) {
 	t.inner.Share(foreign)
 }
@@ -73,7 +74,7 @@ func (t *Transport) Send(e transport.Envelope) { t.inner.Send(e) }
 // Stats returns the counters.
 func (t *Transport) Stats() Stats { return Stats(t.inner.Stats()) }
 
-// Close stops listening, and waits until the handler gets nothing any more.
+// Close stops listening, and waits until the handler gets no more calls.
 func (t *Transport) Close() error { return t.inner.Close() }
 
 // Socket sends and receives datagrams in the caller's goroutines. So a loop can wait for datagrams itself, and needs no
@@ -83,7 +84,7 @@ type Socket struct{ inner *datagram.Socket }
 // Listen returns a socket at the address.
 func Listen(listen string, log hclog.Logger) (*Socket, error) { return ListenOn(nil, listen, log) }
 
-// ListenOn is Listen on a network; nil: that of the operating system.
+// ListenOn is like Listen, on the network n. If n is nil, the operating system's network is used.
 func ListenOn(n network.Network, listen string, log hclog.Logger) (*Socket, error) {
 	inner, err := datagram.Listen(n, listen, log)
 	if err != nil {
@@ -95,7 +96,7 @@ func ListenOn(n network.Network, listen string, log hclog.Logger) (*Socket, erro
 // Addr is where the socket listens.
 func (s *Socket) Addr() net.Addr { return s.inner.Addr() }
 
-// WakeAt makes Receive end at the time, even a call that has begun. With the zero time Receive waits without a limit.
+// WakeAt sets the deadline of Receive, also for a call that has begun. The zero time means no deadline.
 func (s *Socket) WakeAt(t time.Time) error { return s.inner.WakeAt(t) }
 
 // Receive waits for a datagram. The payload is part of buf. It fails with os.ErrDeadlineExceeded at the time given to
@@ -104,12 +105,13 @@ func (s *Socket) Receive(buf []byte) (payload []byte, from netip.AddrPort, err e
 	return s.inner.Receive(buf)
 }
 
-// Send sends a datagram and waits until the system takes it. It overwrites buf.
+// Send sends a datagram and waits until the system takes it. It builds the datagram in buf, which should have
+// BufferSize bytes.
 func (s *Socket) Send(buf []byte, to netip.AddrPort, payload []byte) error {
 	return s.inner.Send(buf, to, payload)
 }
 
-// TrySend sends a datagram if the system takes it at once. It overwrites buf.
+// TrySend is like Send, but drops the datagram if the system does not take it at once.
 func (s *Socket) TrySend(buf []byte, to netip.AddrPort, payload []byte) error {
 	return s.inner.TrySend(buf, to, payload)
 }
@@ -117,5 +119,5 @@ func (s *Socket) TrySend(buf []byte, to netip.AddrPort, payload []byte) error {
 // Stats returns the counters.
 func (s *Socket) Stats() Stats { return Stats(s.inner.Stats()) }
 
-// Close ends Receive and all later calls.
+// Close closes the socket. A waiting Receive and all later calls then fail.
 func (s *Socket) Close() error { return s.inner.Close() }
