@@ -6,12 +6,14 @@ import (
 	"time"
 )
 
-// BlackBox searches for an order without looking at indexes: first for each key on its own, and then, over the whole
-// history, for the keys that a List, DeleteTree or Txn ties together. A window of 0 leaves the second step out, and so
-// misses a transaction that is seen in half. All positive windows mean the same.
+// BlackBox searches for a linearization, an order of the operations that explains all responses, without looking at
+// indexes: first for each key on its own, and then, over the whole history, for the keys that a List, DeleteTree or Txn
+// ties together. A window of 0 leaves the second step out, and so misses a transaction of which a read sees only a
+// part. All positive windows mean the same.
 //
-// The error is a *Violation if there is no order. It wraps [ErrUndecided] if one of the searches exceeds the timeout, or
-// its bound on memory. Any other error refuses the history, such as one with a CAS or Txn without an Outcome.
+// The error is a *Violation if there is no order. It wraps [ErrUndecided] if one of the searches exceeds the timeout,
+// or its bound on memory. Any other error means that the history is invalid, for example because a CAS or Txn has no
+// Outcome.
 func BlackBox(ops []Op, window int, timeout time.Duration) error {
 	if err := validate(ops); err != nil {
 		return err
@@ -25,8 +27,9 @@ func BlackBox(ops []Op, window int, timeout time.Duration) error {
 	return nil
 }
 
-// First cuts the result of [History.Ops] after n operations, for a check of only its beginning. It drops the answers
-// that arrived after the next operation began. If the whole is linearizable, so is the rest.
+// First returns the first n operations of ops, the result of [History.Ops], so that only the beginning of a history is
+// checked. It drops the responses that arrived after the next operation began. If the whole history is linearizable, so
+// is the result.
 func First(ops []Op, n int) []Op {
 	if n = max(n, 0); n >= len(ops) {
 		return ops

@@ -1,19 +1,21 @@
-// Package linearizability records the answers to a cluster's clients. It decides whether a single copy of the data
-// could have given them (Herlihy and Wing, "Linearizability", TOPLAS 1990).
+// Package linearizability records the requests and responses of a cluster's clients. It decides whether a single copy
+// of the data could have given those responses (Herlihy and Wing, "Linearizability", TOPLAS 1990).
 //
-// Three tiers check the same history. Witness replays it in the order of the Raft indexes in the answers. It is
-// complete and fast, but it believes those indexes. Gated lets Porcupine search for an order that agrees with the
-// indexes. BlackBox ignores them, and searches key by key and then across keys.
+// Three checks, called tiers, take the same history. [Witness] replays the history in the order of the Raft indexes in
+// the responses. It is complete and fast, but it trusts those indexes. [Gated] lets the checker Porcupine search for an
+// order of the operations that agrees with the indexes. [BlackBox] ignores the indexes, and searches key by key and
+// then across keys.
 //
 // An operation with an unknown outcome may have taken effect at any time after it began, or never. A search that could
 // not be finished is a failure, and its error wraps [ErrUndecided].
 //
 // # Checking a store of your own
 //
-// Let several clients use a few keys while you make faults. Each written value must be unique. A client reads one
-// shared clock before and after each call, and adds an [Op] to the [History]. Its outcome is [Failed] only if the store
-// certainly did nothing: a timeout is [Unknown]. At the end give [History.Ops] to [BlackBox], which needs no indexes,
-// and the verdict to a [Report]. If it is undecided, use fewer clients, or move on to a new prefix of keys now and then.
+// Let several clients use a few keys while you inject faults. Each written value must be unique. A client reads one
+// shared clock before and after each call, and adds an [Op] to the [History]. The operation's outcome is [Failed] only
+// if the store certainly did nothing: a timeout is [Unknown]. At the end give [History.Ops] to [BlackBox], which needs
+// no indexes, and the verdict to a [Report]. If the verdict is undecided, use fewer clients, or move on to a new prefix
+// of keys now and then.
 package linearizability
 
 import (
@@ -32,7 +34,7 @@ const (
 	Get Kind = iota + 1
 	List
 	Put
-	CAS // puts Value if the value was Expect ("" means: no such key)
+	CAS // puts Value if the key's value is Expect; an empty Expect means that the key must not exist
 	Delete
 	DeleteTree
 	Txn // a CAS that, if it takes effect, puts Value at the keys in Also, too
@@ -43,18 +45,18 @@ var kindNames = map[Kind]string{Get: "get", List: "list", Put: "put", CAS: "cas"
 // String returns the operation's name.
 func (k Kind) String() string { return kindNames[k] }
 
-// Reads tells whether operations of the kind change nothing.
+// Reads reports whether operations of the kind change nothing.
 func (k Kind) Reads() bool { return k == Get || k == List }
 
 // Outcome is how an operation ended for its client.
 type Outcome uint8
 
 const (
-	// Done: the answer came.
+	// Done means that the client got a response.
 	Done Outcome = iota + 1
-	// Failed: it certainly had no effect.
+	// Failed means that the operation certainly had no effect.
 	Failed
-	// Unknown: it may or may not have had, or may still have, an effect.
+	// Unknown means that the operation may or may not have had an effect, and may still have one.
 	Unknown
 )
 
@@ -67,27 +69,27 @@ func (o Outcome) String() string { return outcomeNames[o] }
 type Op struct {
 	Client  int
 	Kind    Kind
-	Key     string // List, DeleteTree: the prefix
+	Key     string // the key or, for List and DeleteTree, the prefix
 	Value   string
 	Expect  string
-	Also    []string // Txn
+	Also    []string // the further keys that a Txn writes
 	Call    time.Duration
 	Return  time.Duration
 	Outcome Outcome
 
-	// Of a Done operation.
-	Swapped bool              // CAS: it took effect
-	Got     map[string]string // Get, List: the keys found
-	Index   uint64            // of the write in the log, or the applied index that the read was served at; 0: not told
-	Node    string            // the server that answered
+	// The next four fields are the response to an operation that is Done.
+	Swapped bool              // whether a CAS or Txn took effect
+	Got     map[string]string // the keys and values that a Get or List found
+	Index   uint64            // a write's index in the log, or the applied index that a read saw; 0 if unknown
+	Node    string            // the server that responded
 
-	// Of a read over Consul's HTTP API, whose answers do not have the index of the state.
+	// The next two fields are for a read over Consul's HTTP API, whose responses do not have the applied index.
 	Modified   map[string]uint64 // the ModifyIndex of each key in Got
-	QueryIndex uint64            // X-Consul-Index: the last change of the query's result; 0: not told
+	QueryIndex uint64            // X-Consul-Index, the index of the result's last change; 0 if unknown
 
-	// Of an operation on an Object.
+	// Action and Source are for an operation on an Object.
 	Action Action
-	Source string // where it is recorded, such as "line 7"
+	Source string // where a file records the operation, such as "line 7"
 
 	number int // in its history, from 1 on
 }
@@ -117,7 +119,7 @@ type History struct {
 }
 
 // Add records an operation that ended, or whose client gave up. The checks refuse a CAS or Txn without an Outcome, and
-// take any other such operation as Done.
+// treat any other operation without an Outcome as Done.
 func (h *History) Add(op Op) {
 	if op.Outcome == Unknown {
 		op.Return = forever
@@ -128,8 +130,8 @@ func (h *History) Add(op Op) {
 	h.ops = append(h.ops, op)
 }
 
-// Ops returns the operations that count, in the order they began. It leaves out failed ones, and reads without an
-// answer.
+// Ops returns the operations that a check must explain, in the order in which they began. It leaves out failed
+// operations, and reads without a response.
 func (h *History) Ops() []Op {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -15,7 +15,7 @@ type LockKind uint8
 const (
 	Acquire LockKind = iota
 	Release
-	EndSession // the session's TTL is over, or it was destroyed: its locks are free
+	EndSession // the session expired or was destroyed, which frees its locks
 )
 
 // LockOp is an operation on a lock. Its outcome is Done if it took effect, and Failed if the lock was in another state.
@@ -73,8 +73,8 @@ func (l lock) grants(op *LockOp) bool {
 	return op.Token > l.token
 }
 
-// Locks lets Porcupine find an order of what clients did to locks. In it, each lock has one holder at a time, and each
-// holder has a greater token than those before.
+// Locks checks that the operations on locks are linearizable, with Porcupine. It searches for an order in which each
+// lock has one holder at a time, and each holder has a greater token than all earlier holders.
 func Locks(ops []LockOp, timeout time.Duration) error {
 	model := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{lock{}} },

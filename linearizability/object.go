@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ErrUndecided is in the error of a search that was not finished. Such a history may be right or wrong.
+// ErrUndecided is wrapped by the error of a search that was not finished. The history may or may not be linearizable.
 var ErrUndecided = errors.New("undecided")
 
 // State is what an Object holds at one moment. It never changes. If it also has a method Hash() uint64, with one result
@@ -18,10 +18,11 @@ type State interface {
 	String() string
 }
 
-// Action is what an operation does to an Object, together with the answer that it got. Its type must be comparable.
+// Action is what an operation does to an Object, together with the response that it got. Its type must be comparable.
 type Action interface {
-	// Apply returns the state after the action. ok tells whether this state can have given the answer. An action
-	// without an answer takes effect here; the search also tries to leave it out.
+	// Apply returns the state after the action. ok reports whether the state before can have given the action's
+	// response. For an action without a response, Apply returns the state as if the action took effect. The search also
+	// tries to leave such an action out.
 	Apply(before State) (after State, ok bool)
 	// Name is the kind of the action in one word.
 	Name() string
@@ -33,51 +34,59 @@ type Action interface {
 type Object struct {
 	Name    string
 	Initial State
-	// Each operation has an Action. Its Kind is Get if it changes nothing, and Put otherwise.
+	// History has the operations, each with an Action. An operation's Kind is Get if it changes nothing, and Put
+	// otherwise.
 	History *History
 }
 
 // Finding is the result of the search for an order of an object's operations.
 type Finding struct {
 	Object *Object
-	// Err is nil if an order explains every answer. Otherwise it is a *Violation, or wraps ErrUndecided.
+	// Err is nil if an order explains every response. Otherwise it is a *Violation, or wraps ErrUndecided.
 	Err error
 
 	ops   []Op
 	found found
 }
 
-// Inspector is an initial State that knows its model well enough to learn from one pass over a history.
+// Inspector is an optional interface of an Object's initial State. It uses its knowledge of the model to find, in one
+// pass over a history, contradictions and hints that speed up the search.
 type Inspector interface {
-	// Inspect gets the result of History.Ops.
+	// Inspect analyses ops, the result of History.Ops, before the search begins.
 	Inspect(ops []Op) Inspection
 }
 
-// Inspection is what an Inspector found. Its numbers are indexes of the operations. All fields are optional.
+// Inspection is what an Inspector found. Its numbers are positions in the slice that Inspect got. All fields are
+// optional.
 type Inspection struct {
-	// Misfits contradict each other in every order. The last one gets the blame, and Reason says why in a sentence.
+	// Misfits are operations that contradict each other in every order. The report blames the last of them, and Reason
+	// says why in a sentence.
 	Misfits []int
 	Reason  string
 
 	// Order is a guess at the order of the writes, which the search tries first.
 	Order []int
-	// Eager operations can take effect as soon as they fit, because waiting is of no use.
+	// Eager are operations that the search may place as soon as the state allows them, because placing them later
+	// cannot help.
 	Eager []int
-	// Unseen operations have effects that no answer can tell apart.
+	// Unseen are operations whose effects no response can tell apart.
 	Unseen []int
-	// Settling operations leave the same state whenever they fit.
+	// Settling are operations that each leave one fixed state, whichever state they are successfully applied to.
 	Settling []int
-	// Runs are each a write and the answers that only it explains. The state must not change before the last of those.
+	// Runs each list a write, and then the operations whose responses only that write explains. The state must not
+	// change between the write and the last of those operations.
 	Runs [][]int
-	// Start replaces the initial state. Its successors may be Equal whenever no answer can tell them apart.
+	// Start replaces the initial state in the search. The states that follow from it may be Equal whenever no response
+	// can tell them apart.
 	Start State
 }
 
 // turn is how many steps a search takes between two looks at its context.
 const turn = 512
 
-// Check inspects the history, and then searches for an order until the context ends. The order agrees with the indexes
-// that operations have. progress may be nil; it hears how many of all answers the best order so far explains.
+// Check inspects the history, and then searches for a linearization until ctx is done. The order agrees with the Index
+// of each operation that has one. progress, if not nil, is called with the number of responses that the best order so
+// far explains, and the number of all responses.
 func (o *Object) Check(ctx context.Context, progress func(explained, all int)) Finding {
 	f := Finding{Object: o, ops: o.History.Ops(), found: found{blocked: -1}}
 	var indexed []Op

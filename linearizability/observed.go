@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// Observed checks the promises of ModifyIndex and X-Consul-Index, for a history whose reads have them, as with Consul's
-// HTTP API. It returns the operations with the indexes of the writes that a read has shown. Such a write did take
-// effect, at the index of its value. So Gated, which gets the result, need not guess its place.
+// Observed checks the guarantees of ModifyIndex and X-Consul-Index, for a history whose reads have these indexes, as
+// with Consul's HTTP API. It returns a copy of ops in which each write whose value a read has shown has that value's
+// ModifyIndex as its Index. Such a write did take effect at that index, so Gated, which gets the result, need not guess
+// the write's place.
 //
-// These are the promises. A value has one ModifyIndex, wherever it is shown. Writes that followed each other in time
-// have increasing indexes. No answer shows a later change than its X-Consul-Index. For the same question, that index
-// never goes back in time, and two answers with the same one show the same data.
+// These are the guarantees. A value has the same ModifyIndex in every response. Writes that followed each other in time
+// have increasing indexes. No response shows a later change than its X-Consul-Index. For the same query, X-Consul-Index
+// never decreases over time, and two responses with the same X-Consul-Index show the same data.
 func Observed(ops []Op) ([]Op, error) {
 	index, err := shown(ops)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// PlainPorcupine gives objects to Porcupine as they are, each as a partition, until the context ends. It is the
+// PlainPorcupine checks the objects with Porcupine alone, each object as a partition, until ctx is done. It is the
 // reference for [Object.Check], but ignores indexes. Its error is a *Violation or ErrUndecided.
 func PlainPorcupine(ctx context.Context, objects []*Object) error {
 	type input struct {

@@ -14,7 +14,7 @@ type gatedState struct {
 	index uint64
 }
 
-// Gated lets Porcupine find an order of the whole history that agrees with the indexes.
+// Gated lets Porcupine search for a linearization of the whole history that agrees with the operations' indexes.
 func Gated(ops []Op, timeout time.Duration) error {
 	if err := validate(ops); err != nil {
 		return err

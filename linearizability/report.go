@@ -12,24 +12,24 @@ import (
 
 // Span is something that lasted on a node, or between nodes: a fault, a term of leadership.
 type Span struct {
-	Lane       string // node or kind of fault
+	Lane       string // the row of the report's timeline: a node, or a kind of fault
 	Kind       string // "leader", "follower", "candidate", "pre-candidate"; anything else is a fault: "down", "paused", "partition", ...
 	Text       string
 	Start, End time.Duration
 }
 
-// Report has the contents of a run's page.
+// Report has the contents of the HTML page about one run.
 type Report struct {
 	Title   string
 	Replay  string // the command that shows the run again
-	Verdict error  // nil: linearizable
-	Promise string // the one that Verdict says was broken, in a sentence
+	Verdict error  // the result of the check; nil if the history is linearizable
+	Promise string // the guarantee that Verdict says was broken, in a sentence
 	History *History
 	Spans   []Span
-	Facts   [][2]string // name and value of what else is worth knowing
+	Facts   [][2]string // further facts about the run, each as a name and a value
 
 	Undecided bool     // Verdict says only that a search was not finished
-	Notes     []string // what was assumed, and what was not judged
+	Notes     []string // what was assumed, and what was not checked
 	// Findings are the objects to show, in place of the keys of a History. Verdict has their errors.
 	Findings []Finding
 	// Trace, if set, is a diagram of the run's messages. It stands below the verdict, and is not escaped.
@@ -64,8 +64,8 @@ type count struct {
 }
 
 // WriteHTML writes a page that needs no other files. It shows the verdict, counts and latencies of operations, and
-// lanes of nodes and faults over time. For each key it shows the order that explains its history; keys without one come
-// first.
+// lanes of nodes and faults over time. For each key it shows the order that explains its history; keys without such an
+// order come first.
 func (r *Report) WriteHTML(w io.Writer) error {
 	var all []Op
 	if r.History != nil {

@@ -2,9 +2,9 @@ package linearizability
 
 import "slices"
 
-// WitnessStale checks reads that any server may answer from its own state. Each must show the data exactly as it was at
-// the index in the answer, however long ago that was. ops are the operations of the history, whose writes made the
-// data; committed is as for Witness.
+// WitnessStale checks the stale reads, which any server may serve from its own state. Each stale read must show the
+// data exactly as it was at the index in its response, however long ago that was. ops are the operations of the
+// history, whose writes made the data. committed is as for [Witness].
 func WitnessStale(ops, stale []Op, committed func(value string) uint64) error {
 	if err := validate(ops); err != nil {
 		return err

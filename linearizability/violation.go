@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// Violation says that answers contradict each other.
+// Violation is the error for a history whose responses contradict each other.
 type Violation struct {
 	Tier string // the check that noticed it
 	Text string
-	// Ops are the operations that contradict each other, the one that does not fit last. Empty: the search cannot tell.
+	// Ops are the operations that contradict each other. The last is the operation that does not fit. Ops is empty if
+	// the search cannot tell which operations are to blame.
 	Ops []Op
 }
 

@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// Witness replays the history in the order of the indexes in its answers. The data must give the same answers. The
-// order must also agree with real time: if an operation ended before another began, its index is not greater.
+// Witness replays the history in the order of the indexes in its responses. The replay must give the same responses.
+// The order must also agree with real time: if an operation ended before another began, the earlier operation's index
+// is not greater.
 //
-// committed returns the index of the entry that wrote a value, or 0 if there is none. It places the writes without a
-// known outcome.
+// committed returns the index of the entry that wrote a value, or 0 if there is none. Witness uses it to place the
+// writes whose outcome is unknown.
 func Witness(ops []Op, committed func(value string) uint64) error {
 	if err := validate(ops); err != nil {
 		return err
@@ -65,8 +66,8 @@ func lastWrite(before []Op, s *state, op *Op) []Op {
 	return nil
 }
 
-// Place gives the writes without a known outcome their index from committed, and leaves out those that never took
-// effect.
+// Place returns a copy of ops in which each write with an unknown outcome has the index that committed returns for its
+// value. It leaves out the writes for which committed returns 0, because they never took effect.
 func Place(ops []Op, committed func(value string) uint64) []Op {
 	var placed []Op
 	for _, op := range ops {

@@ -1,7 +1,7 @@
 // Package recorded reads histories that other programs recorded, and gives their operations a model: Concord's own
 // JSON, Jepsen's EDN, JSON and logs, and the reports of etcd's robustness tests. docs/reports.md describes the formats.
 //
-// What a file has that cannot be judged is an error, or is named in the notes.
+// If a file contains something that cannot be checked, loading fails, or Recording.Notes names it.
 package recorded
 
 import (
@@ -25,7 +25,7 @@ type Recording struct {
 	Format  string
 	Objects []*lin.Object
 	Spans   []lin.Span // the faults
-	Notes   []string   // what was assumed, and what is not judged
+	Notes   []string   // what was assumed, and what is not checked
 
 	named    map[string]*lin.Object
 	remarks  map[string]*remark
@@ -33,20 +33,25 @@ type Recording struct {
 	reach    map[string]float64 // of each counter: how far its additions can take it
 }
 
-// Options say what a history of Jepsen does not. Other formats refuse them.
+// Options supply what a Jepsen history leaves unsaid. Setting them for another format is an error.
 type Options struct {
-	Initial  string // the first value of each register or counter, in EDN; empty: nil, and 0 for a counter
-	JudgeNil bool   // a read of nil says that the register was empty; for Jepsen it says nothing
+	// Initial is the first value of each register or counter, in EDN. If it is empty, a register starts as nil, and a
+	// counter at 0.
+	Initial string
+	// JudgeNil makes a read of nil mean that the register was empty. By default such a read is not checked, as in
+	// Jepsen.
+	JudgeNil bool
 }
 
 const maxTime = 1 << 60 // nanoseconds, 36 years
 
-// Load reads a file, or the folder of one of etcd's robustness tests. The content tells the format.
+// Load reads a file, or the folder of one of etcd's robustness tests. It detects the format from the content.
 func Load(path string, o Options) (*Recording, error) {
 	return LoadContext(context.Background(), path, o)
 }
 
-// LoadContext is Load, but gives up when the context ends. It reads one operation at a time, and keeps no text.
+// LoadContext is like Load, but gives up when ctx is done. It reads one operation at a time, and does not keep the
+// file's text in memory.
 func LoadContext(ctx context.Context, path string, o Options) (r *Recording, err error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return o.finish(readEtcdFolder(ctx, path))
