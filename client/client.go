@@ -1,6 +1,6 @@
-// Package client follows what an agent of Concord or Consul knows: the instances of a service, keys, nodes. If the
-// agent has streams, the watches of a Client share connections, with up to a thousand in each. Otherwise each read is a
-// blocking query of its own.
+// Package client watches the results of reads at an agent of Concord or Consul, such as the instances of a service,
+// keys or nodes. If the agent supports streams, which carry many blocking queries over one connection, up to a thousand
+// watches of a Client share each connection. Otherwise each watch is a blocking query of its own.
 //
 //	c := &client.Client{Token: os.Getenv("CONSUL_HTTP_TOKEN")}
 //	err := client.Watch(ctx, c, "/v1/health/service/web?passing", func(web []Instance, index uint64) {
@@ -23,17 +23,18 @@ import (
 	"time"
 )
 
-// Client follows reads at one agent. Its fields must not change once it does. The zero Client asks the agent on this
-// machine.
+// Client watches reads at one agent. Its fields must not change after its first use. The zero Client uses the agent on
+// this host.
 type Client struct {
-	// URL is the agent's address; empty: http://127.0.0.1:8500.
+	// URL is the agent's address. The default is http://127.0.0.1:8500.
 	URL string
 	// Token is the secret of an ACL token.
 	Token string
-	// HTTP makes the requests; nil: http.DefaultClient. It must not have a Timeout, because answers take as long as
-	// nothing changes.
+	// HTTP makes the requests. If it is nil, http.DefaultClient is used. It must not have a Timeout, because a response
+	// does not come until the data changes.
 	HTTP *http.Client
-	// Failed hears why an answer is late, and when the client asks again. It may be nil.
+	// Failed, if not nil, is called with each error after which the client retries, and with the pause before the
+	// retry.
 	Failed func(err error, retry time.Duration)
 
 	mu       sync.Mutex
@@ -44,13 +45,13 @@ type Client struct {
 	reporting sync.Mutex // lets one stream at a time call Failed
 }
 
-// Answer is what a read answered.
+// Answer is the response to a read.
 type Answer struct {
 	Index uint64          // X-Consul-Index
-	Body  json.RawMessage // nil: there is no such thing
+	Body  json.RawMessage // nil if the key or other resource does not exist
 }
 
-// Error is an answer with an error status.
+// Error is a response with an HTTP error status.
 type Error struct {
 	Status int
 	Text   string
@@ -61,12 +62,13 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("the agent responded with %d: %s", e.Status, e.Text)
 }
 
-// Watch calls f with each new answer to a read, decoded as JSON, until ctx ends. Of something that is not there, f gets
-// the zero value. path has the read's parameters. f must not keep the client waiting for long: it may miss answers
-// meanwhile, but never the last one.
+// Watch calls f with each new result of a read, decoded from JSON, until ctx is done. If the key or other resource does
+// not exist, f gets the zero value. path is the read's URL path, with its query parameters. f should return quickly:
+// results that arrive while f runs may be skipped, but the latest result never is.
 //
-// Watch returns an error if the read is invalid, if its endpoint does not exist or has neither an index nor a hash, or
-// if an answer is no T. It retries after any other failure, also if the token is denied, and reports that to Failed.
+// Watch returns an error if the read is invalid, if its endpoint does not exist or has neither an index nor a hash to
+// block on, or if a result cannot be decoded as a T. It retries after any other failure, also if the token is denied,
+// and reports the failure to Client.Failed.
 func Watch[T any](ctx context.Context, c *Client, path string, f func(value T, index uint64)) error {
 	return c.Follow(ctx, path, func(a Answer) error {
 		var value T
@@ -97,7 +99,7 @@ type following struct {
 // is about to get the newer result. A rebuilt cluster never will.
 const catchUp = time.Second
 
-// Follow is Watch without decoding. It ends with the first error of f.
+// Follow is like Watch, but does not decode the responses. If f returns an error, Follow stops and returns that error.
 func (c *Client) Follow(ctx context.Context, path string, f func(Answer) error) error {
 	if !strings.HasPrefix(path, "/v1/") {
 		return fmt.Errorf("%q must be a path of the HTTP API, such as /v1/kv/a", path)
