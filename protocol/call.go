@@ -8,7 +8,8 @@ import (
 
 // Caller passes requests to a node, and waits for their responses.
 type Caller interface {
-	// Call returns the response, the node's error, or the context's. A request whose context ended may still take effect.
+	// Call returns the response, the node's error, or the context's error. A request whose context is done may still
+	// take effect.
 	Call(ctx context.Context, request any) (any, error)
 }
 
@@ -23,7 +24,7 @@ type Call struct {
 	Request any
 	// Responder is set by the host.
 	Responder Responder
-	// Deadline is when the client will give up, by the node's clock. It is 0 if the host knows of no such time.
+	// Deadline is when the client will give up, by the node's clock. It is 0 if the host knows of no deadline.
 	Deadline time.Duration
 
 	mu    sync.Mutex
@@ -34,7 +35,7 @@ type Call struct {
 func (c *Call) Respond(response any) { c.finish(response, nil) }
 
 // Refuse ends the call with an error. It promises that the request had no effect, and will have none. A node that
-// cannot promise this does not respond.
+// cannot promise this must leave the call without a response.
 func (c *Call) Refuse(err error) { c.finish(nil, err) }
 
 func (c *Call) finish(response any, err error) {
@@ -43,8 +44,8 @@ func (c *Call) finish(response any, err error) {
 	}
 }
 
-// Waiting tells whether the client still waits. If so it calls f, unless that is nil, and the client cannot give up
-// until f returns. So f may use the client's memory. It must not respond.
+// Waiting reports whether the client still waits. If so, Waiting calls f, unless f is nil, and the client cannot give
+// up until f returns. So f may use the client's memory. f must not call Respond or Refuse.
 func (c *Call) Waiting(f func()) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,8 +55,8 @@ func (c *Call) Waiting(f func()) bool {
 	return !c.ended
 }
 
-// Abandon ends the call without a response, and tells whether it had not ended before. The host calls it when the
-// client gives up.
+// Abandon ends the call without a response, and reports whether the call was still open. The host calls Abandon when
+// the client gives up.
 func (c *Call) Abandon() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -3,10 +3,10 @@
 //
 //   - on sockets and a disk, with package concord/protocol/runner;
 //   - under seeded faults, with Test of package concord/sim/lab;
-//   - through every order of events, with Explore of that package.
+//   - through every order of events, with Explore of the same package.
 //
-// A node has three inputs: a message, its timer, and a client's request. The host passes it one input at a time, so it
-// needs no locks. Its effects are messages, the timer, writes to its disk, and responses.
+// A node has three inputs: a message, its timer, and a client's request. The [Host] passes it one input at a time, so
+// the node needs no locks. Its effects are messages, the timer, writes to its disk, and responses.
 //
 // A node must be deterministic. It starts no goroutine, takes the time from Env.Now and random numbers from Env.Rand,
 // and does not let the order of a map decide what it sends.
@@ -51,24 +51,26 @@ type Node interface {
 	OnRequest(*Call)
 }
 
-// Flusher is a Node that batches. The host calls Flush after the start, and after each run of inputs.
+// Flusher is a Node that batches. The host calls Flush after the start, and after each batch of inputs.
 type Flusher interface{ Flush() }
 
 // PeerWatcher is a Node that uses the transport's hints about broken connections.
 type PeerWatcher interface{ OnPeerEvent(transport.Event) }
 
-// Interrupter is a Node whose background work can end early. A host that waits for that work when the node stops
-// calls Interrupt first. No input follows it, but the work may still run beside it.
+// Interrupter is a Node whose background work can end early. A host that waits for that work when the node stops calls
+// Interrupt first. No input follows Interrupt, but the background work may run concurrently with it.
 type Interrupter interface{ Interrupt() }
 
-// Leader is a Node of a protocol that has leaders. A study sends its requests to the leader, and aims faults at it.
+// Leader is a Node of a protocol that has leaders. A study, which measures protocols in a simulation (see package
+// concord/cmd/sim/labstudy), sends its requests to the leader, and aims faults at the leader.
 type Leader interface {
-	// Leads returns the highest term, ballot or view that the node knows, and whether it takes itself for the leader.
+	// Leads returns the highest term, ballot or view that the node knows, and whether it considers itself the leader.
 	Leads() (term uint64, leads bool)
 }
 
-// Specialist is a Node of a protocol whose nodes have different roles, such as the head and the tail of a chain. A study
-// sends each request to a random node whose role takes it, and names the role that limits the throughput.
+// Specialist is a Node of a protocol whose nodes have different roles, such as the head and the tail of a chain. A
+// study sends each request to a random node whose role accepts that kind of request, and names the role that limits the
+// throughput.
 type Specialist interface{ Role() Role }
 
 // Role is what a node does for clients now. A node that takes neither reads nor writes gets no requests from a study.
@@ -77,7 +79,7 @@ type Role struct {
 	Reads, Writes bool
 }
 
-// Timeouts are those of a protocol with elections. A study gives a protocol the same ones as Raft.
+// Timeouts are the timeouts of a protocol with elections. A study gives a protocol the same timeouts as it gives Raft.
 type Timeouts struct {
 	// A node campaigns after a random time without a leader, from Election to Election+Spread.
 	Election, Spread time.Duration
@@ -85,45 +87,48 @@ type Timeouts struct {
 	Heartbeat time.Duration
 }
 
-// Never is a timer that does not fire.
+// Never is the argument of SetTimer for a timer that does not fire.
 const Never = time.Duration(math.MaxInt64)
 
 // Host carries out the effects of a node. The runner and the lab implement it.
 type Host interface {
-	// Now is the time since an arbitrary origin. Each node has its own clock. It never goes back until a restart.
-	// Clocks drift, so a lease needs a margin.
+	// Now is the time since an arbitrary origin. Each node has its own clock. The clock never goes back, except at a
+	// restart. Clocks drift, so a lease needs a margin.
 	Now() time.Duration
-	// SetTimer calls OnTimer after a time or later, or Never. It replaces the last timer.
+	// SetTimer makes the host call OnTimer when at least the given time has passed. It replaces the previous timer, so
+	// SetTimer(Never) cancels the timer.
 	SetTimer(after time.Duration)
-	// SendOn is Send in a lane, which does not wait behind the messages of other lanes.
+	// SendOn is like [Env.Send], but uses the given lane. A message does not wait behind the messages of other lanes.
 	SendOn(lane transport.Lane, to Addr, message []byte)
-	// Background runs work beside the node, so work must not touch the node's state. Then done is an input.
+	// Background runs work concurrently with the node, so work must not touch the node's state. When work has returned,
+	// the host calls done as an input of the node, so done may touch the state.
 	Background(work, done func())
-	// Stop ends the node with an error. Its later effects are dropped.
+	// Stop stops the node with an error. The node's later effects are dropped.
 	Stop(error)
 }
 
-// Charger is a Host with a model of its processor. See [Env.Charge].
+// Charger is a Host with a model of the node's CPU time. See [Env.Charge].
 type Charger interface{ Charge(time.Duration) }
 
 // Env is all that a node may use of the world.
 type Env struct {
 	Host
-	// Self is this node's address. Peers are those of all nodes, with Self, sorted.
+	// Self is this node's address. Peers are the sorted addresses of all nodes, including Self.
 	Self  Addr
 	Peers []Addr
 	Rand  *prng.Rand
 	Log   *slog.Logger
-	// Files and Dir are for a node that needs more than Save. Dir exists.
+	// Files and Dir are the file system and the node's directory, for a node that needs more than Save. Dir exists
+	// already.
 	Files files.FS
 	Dir   string
 }
 
-// Send sends a message to a node, which may be this one. The message must not be changed afterwards.
+// Send sends a message to a node, which may be this node itself. The message must not be changed afterwards.
 func (e *Env) Send(to Addr, message []byte) { e.SendOn(transport.Ordinary, to, message) }
 
-// Charge tells a study that the node computes for a time, as it would to verify a signature. Its later effects and inputs
-// wait until then. The runner and the lab ignore it.
+// Charge tells a study that the node computes for a time, as it would to verify a signature. The node's later effects
+// and inputs wait until that time has passed. The runner and the lab ignore Charge.
 func (e *Env) Charge(work time.Duration) {
 	if c, ok := e.Host.(Charger); ok {
 		c.Charge(work)
@@ -140,8 +145,8 @@ func (e *Env) SendJSON(to Addr, v any) {
 	e.Send(to, p)
 }
 
-// Save replaces the node's durable state with a value, as JSON. It returns when that is on the disk, so later messages
-// may promise it. If the disk fails, the node stops.
+// Save replaces the node's durable state with a value, as JSON. It returns when the value is on the disk, so later
+// messages may rely on its durability. If the disk fails, the node stops.
 func (e *Env) Save(v any) {
 	p, err := json.Marshal(v)
 	if err == nil && string(p) == "{}" {

@@ -21,7 +21,7 @@ import (
 	"concord/transport/sockets"
 )
 
-// Main parses the flags, and runs the node until it fails or the process is ended.
+// Main parses the flags, and runs the node until it fails or the process is terminated.
 func Main(start protocol.Protocol) {
 	dir := flag.String("dir", "", "the `folder` of this node")
 	listen := flag.String("listen", "", "the `address` of this node; the arguments are those of all nodes")

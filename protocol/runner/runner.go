@@ -1,7 +1,7 @@
 // Package runner runs a node of package concord/protocol on a real machine: with a transport, a folder and the clock.
 //
-// In each turn, the node gets all inputs that wait, and is then flushed. So a busy node works in batches, and an idle
-// one waits for nothing.
+// In each turn, the node gets all waiting inputs, and then a call of Flush if it is a [protocol.Flusher]. So a busy
+// node works in batches, and an idle node handles an input without delay.
 package runner
 
 import (
@@ -18,10 +18,11 @@ import (
 	"concord/transport"
 )
 
-// ErrStopped is in the error of each call to a node that has stopped, and of the calls that were waiting then.
+// ErrStopped is wrapped by the error of each call to a node that has stopped, and of each call that was waiting when
+// the node stopped.
 var ErrStopped = errors.New("the node has stopped")
 
-// Config is the machine of a node.
+// Config has the resources on which a node runs.
 type Config struct {
 	// Dir is the node's folder. It is created if it is missing, and locked while the node runs.
 	Dir string
@@ -29,7 +30,7 @@ type Config struct {
 	Transport transport.Endpoint
 	// Peers are the addresses for Env.Peers, in any order.
 	Peers []string
-	// Log is for Env.Log; nil: slog.Default().
+	// Log becomes Env.Log. If it is nil, slog.Default() is used.
 	Log *slog.Logger
 }
 
