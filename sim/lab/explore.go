@@ -18,10 +18,11 @@ import (
 	"concord/sim/trace/viewer"
 )
 
-// Bounds limit what the explorer tries. Messages always arrive in any order, or never. Each further request, timer or
-// crash multiplies the states by ten or more, so begin small.
+// Bounds limit what the explorer tries. Whatever the bounds, messages may arrive in any order, or be lost. Each further
+// request, timer or crash multiplies the states by ten or more, so begin small.
 type Bounds struct {
-	// Clients have their requests. Each client makes its own in order, at any time after the last response.
+	// Clients has the requests of each client. A client makes its requests in order, each at any time after the
+	// response to its previous request.
 	Clients [][]Request
 	// Timers is how often a node's timer may fire, Crashes how often a node may lose power and start again, and
 	// Duplicates how often a message may arrive twice.
@@ -34,7 +35,7 @@ type Bounds struct {
 type Request struct {
 	At   protocol.Addr
 	Text string
-	// Seed is that of the operation's Rand. With equal seeds, operations draw the same key.
+	// Seed seeds the operation's Client.Rand. Operations with equal seeds draw the same key.
 	Seed uint64
 }
 
@@ -43,24 +44,25 @@ type Exploration struct {
 	States int
 	// Unchecked is how many of the requests had a result, in any state, that the lab could not check: see [Operations].
 	Unchecked int
-	// Violation is nil if there is none within the bounds. Otherwise Trace is a shortest way to one. It is also a
-	// violation if no request gets a response in any order, but no way leads to that.
+	// Violation is nil if there is no violation within the bounds. Otherwise Trace is a shortest sequence of events
+	// that leads to the violation. It is also a violation if no request gets a response in any order of events, but
+	// Trace is then empty.
 	Violation error
 	Trace     string
 
 	events []trace.Event
 }
 
-// WriteHTML draws the way to the violation on a page that needs no other files.
+// WriteHTML draws the events that lead to the violation on a page that needs no other files.
 func (e Exploration) WriteHTML(w io.Writer) error {
 	return viewer.WritePage(w, "Concord lab, the shortest way to a violation", e.events)
 }
 
-// WriteEvents writes the messages, timers and states on the way to the violation as JSON lines.
+// WriteEvents writes the messages, timers and states that lead to the violation as JSON lines.
 func (e Exploration) WriteEvents(w io.Writer) error { return trace.Write(w, e.events) }
 
-// Explore tries every order of events within the bounds, and fails the test with the shortest way to a violation. A
-// search that cannot finish fails, too.
+// Explore tries every order of events within the bounds, and fails the test with the shortest trace that leads to a
+// violation. A search that cannot finish fails, too.
 func Explore(t testing.TB, s *System, b Bounds) {
 	t.Helper()
 	told := time.Now()
@@ -83,10 +85,11 @@ func Explore(t testing.TB, s *System, b Bounds) {
 	}
 }
 
-// Explore is the search of the function Explore. The nodes of a Machine have elected "a" before it begins.
+// Explore runs the same search as the function [Explore], but returns the result instead of failing a test. The nodes
+// of a Machine have elected "a" as their leader before the search begins.
 //
-// Each node has its own clock, which only moves to its timer. A crash comes between two inputs. A node's state is
-// hashed by reflection, so it must have no channels and no functions.
+// Each node has its own clock, which advances only when the node's timer fires. A crash comes between two inputs. A
+// node's state is hashed by reflection, so it must have no channels and no functions.
 func (s *System) Explore(ctx context.Context, b Bounds) (Exploration, error) {
 	return s.explore(ctx, b, nil)
 }

@@ -8,16 +8,16 @@
 // linearizable. System.Invariant adds your own check of the nodes' states. When all faults have ended, every kind of
 // request must get a response again. In half of the seeds, some nodes then fail for good: see System.Tolerates.
 //
-// A host uses the freedoms that [protocol.Host] has, also without any fault. Its clock has another origin after each
-// start, and drifts: see System.DriftPercent. In some seeds inputs wait a moment, so timers are late, and several
-// inputs precede one Flush.
+// Even without any fault, a simulated host does all that the contract of [protocol.Host] allows. Its clock has another
+// origin after each start, and drifts: see System.DriftPercent. In some seeds inputs wait a moment, so timers are late,
+// and several inputs precede one Flush.
 //
-// Some faults come by the clock. Others follow a response, a write to a disk, or a rare message such as a vote: a
-// node restarts at once, the one that has just responded is cut off while its predecessor comes back, or copies of old
-// messages arrive. Many seeds have a dozen of those in a row, with requests in between.
+// Some faults come at scheduled times. Other faults follow a response, a write to a disk, or a rare message such as a
+// vote: a node restarts at once, the node that has just responded is cut off while the node that was cut off before
+// comes back, or copies of old messages arrive. Many seeds have a dozen such faults in a row, with requests in between.
 //
-// A node that stops itself fails the test. The lab first restarts it, as a supervisor does, and reports a wrong response
-// that follows in place of the stop.
+// A node that stops itself fails the test. The lab first restarts it, as a supervisor does. If a wrong response
+// follows, the lab reports that response instead of the stop.
 //
 // Test shrinks a failing run to the few requests and faults that matter, prints them, and draws them on a page.
 //
@@ -27,11 +27,11 @@
 //	go test -seed=7 -v -html=report.html -events=events.jsonl
 //
 // The page has a lane for each node and an arrow for each message, and opens at the violation. It shows the term, role
-// and log of each server of a [Machine]. For the node of a [Protocol] it shows what that has saved, or the result of
-// its method String if it has one.
+// and log of each server of a [Machine]. For the node of a [Protocol] it shows what the node has saved, or the result
+// of its method String if it has one.
 //
 // [Explore] takes the same [System]. It tries every order of the messages, timers and crashes of a few requests, and
-// prints the shortest way to a violation.
+// prints the shortest trace that leads to a violation.
 //
 // Package concord/cmd/sim/labstudy measures a protocol beside Raft, and plots both.
 //
@@ -63,8 +63,8 @@ func given(name string) (given bool) {
 	return given
 }
 
-// System is what the lab tests. [Machine] and [Protocol] return one. Its fields may be changed before it runs, and zero
-// means the default.
+// System is what the lab tests. [Machine] and [Protocol] return one. Its fields may be changed before it runs, and a
+// field that is zero gets its default.
 type System struct {
 	// Nodes is how many nodes start, 1 to 9. The default is 3. Their addresses are "a", "b" and so on.
 	Nodes int
@@ -78,14 +78,14 @@ type System struct {
 	Without Faults
 	// DriftPercent is the most by which a clock runs faster or slower than real time, apart from ClockFaults. It may be
 	// 0.1 to 50, or [None] for clocks of equal speed. The default is 4. Two clocks may differ by twice as much, so a
-	// lease needs that margin.
+	// lease needs a margin of twice DriftPercent.
 	DriftPercent float64
 	// Tolerates is how many nodes may be down for good while the running nodes must still respond to every kind of
 	// request. The nodes fail one Timeout after the cluster has recovered from the other faults. With [None], no node
 	// fails for good.
 	//
-	// For a [Machine], the default is a minority. For a [Protocol], the default is only to report a stall of 5 timeouts
-	// while a minority is down, and to try nothing if Without has Crashes.
+	// For a [Machine], the default is a minority. For a [Protocol], the default demands nothing: the lab only reports
+	// it if requests stall for 5 timeouts while a minority is down, and does not try that if Without has Crashes.
 	Tolerates int
 	// Invariant, if not nil, sees all nodes after each step of any of them, in [Test] and in [Explore]. Its error is a
 	// violation. It must not change the nodes, and must remember nothing: the explorer shows it states in any order.
@@ -148,11 +148,11 @@ func (s *System) withDefaults() (System, error) {
 	return c, nil
 }
 
-// Violation is a broken promise.
+// Violation is the error for a run in which a checked property does not hold.
 type Violation struct {
-	// Property names it: "linearizability", "invariant", "error", "progress", "determinism", "snapshot", "replication",
-	// "panic" or "stopped". It is "undecided" if the search did not finish, and "specification" for a wrong step of
-	// Concord's own Raft.
+	// Property names what was violated: "linearizability", "invariant", "error", "progress", "determinism", "snapshot",
+	// "replication", "panic" or "stopped". It is "undecided" if the search did not finish, and "specification" for a
+	// wrong step of Concord's own Raft.
 	Property string
 	Message  string
 }

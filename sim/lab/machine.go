@@ -18,7 +18,7 @@ import (
 	"concord/spec"
 )
 
-// Client is what an operation gets. It is also the context for its calls, and ends with its timeout.
+// Client is what an operation gets. It is also the context for the operation's calls, and is done after System.Timeout.
 type Client[M any] struct {
 	context.Context
 	// Replica is the server that the operation runs at, and Machine is that server's state machine.
@@ -41,26 +41,26 @@ func (c Client[M]) Lead(step func(ctx context.Context, term uint64) error) error
 	return *cmp.Or(result, &err)
 }
 
-// Operations are what clients do, by name. Let each call the code that your program runs. It must start no goroutine,
-// and depend only on its Client.
+// Operations are what clients do, by name. Let each operation call the code that your program runs. An operation must
+// start no goroutine, and depend only on its Client.
 //
 // The lab checks each command by itself, and then runs the operation again to check what it has returned. So an
 // operation must have no other effects.
 //
-//   - An operation that reads once and has no command must return what it returns on a single machine, in a state
-//     that is linearizable. That machine takes itself for the leader, so return no term or address.
-//   - Any other operation gets the same results for its commands again, and must return the same although its machine
-//     now has every command that was acknowledged before each call.
-//   - An error fails the test unless it wraps one that the Replica has returned, or the operation also returns it when
-//     it runs alone on a single machine, such as "not found". If only other clients can cause an error and you expect
-//     it, such as the conflict of a compare-and-set after a read, return it as the value: return err, nil.
+//   - An operation that reads once and has no command must return what it returns on a single machine, in a state that
+//     is linearizable. That machine considers itself the leader, so return no term or address.
+//   - In its second run, any other operation gets the same results for its commands as in the first run. It must return
+//     the same value, although its machine now has every command that was acknowledged before each call.
+//   - An error fails the test unless it wraps an error that the Replica has returned, or the operation also returns it
+//     when it runs alone on a single machine, such as "not found". If only other clients can cause an error and you
+//     expect it, such as the conflict of a compare-and-set after a read, return it as the value: return err, nil.
 //
 // The lab counts an operation as unchecked, and go test -v prints that count, in these cases:
 //
-//   - It returns an error of its own that passes. That may also report a state that was damaged before, so a check of
-//     the state belongs in System.Invariant.
+//   - It returns an error of its own that does not fail the test. Such an error may also report a state that was
+//     damaged before, so a check of the state belongs in System.Invariant.
 //   - It returns no error although its last command has failed.
-//   - It makes other calls the second time, as one does that puts the time into a command.
+//   - It makes other calls the second time, for example because it puts the time into a command.
 //
 // Only the lab's Timeout ends a call. The deadline of another context is in real time, and is ignored.
 type Operations[M any] map[string]func(Client[M]) (any, error)
@@ -74,13 +74,13 @@ type Operations[M any] map[string]func(Client[M]) (any, error)
 // servers must catch up, and one of them must carry out each operation without an error of its own. The same is
 // demanded while a minority of the servers is down.
 //
-// The lab makes many machines, and calls all their methods in one goroutine, so none may wait for a WriteTo. It closes
-// each machine that is an io.Closer.
+// The lab makes many machines, and calls all their methods in one goroutine, so no method may wait for a snapshot's
+// WriteTo. It closes each machine that is an io.Closer.
 //
 // A [replica.Durable] machine gets a real folder in TMPDIR, which is fastest on a file system in memory. A power cut
-// may return it to its state at the last Sync. The lab also checks that a restart keeps all of the state, and that
-// Open accepts the files of a Restore that was cut short. It cannot tell whether Sync really reaches the disk, and
-// [Explore] refuses such a machine.
+// may return the machine to its state at the last Sync. The lab also checks that a restart keeps all of the state, and
+// that Open accepts the files of a Restore that was cut short. The lab cannot tell whether Sync really reaches the
+// disk, and [Explore] refuses such a machine.
 func Machine[M replica.StateMachine](newMachine func() M, operations Operations[M]) *System {
 	m := &ownMachine{names: slices.Sorted(maps.Keys(operations)),
 		create: func() replica.StateMachine { return newMachine() },

@@ -56,7 +56,7 @@ var Consensus = Model{
 // client whose request is refused tries the other nodes.
 //
 // When all faults have ended, some node must respond to each kind of request. The kind is the first word, such as
-// "write". A refusal does not count, so respond with what the model has to say, such as "the queue is empty".
+// "write". A refusal does not count as a response, so give the model's response instead, such as "the queue is empty".
 // Set System.Tolerates to demand the same while some nodes are down.
 //
 // Every fourth seed runs twice, and the nodes must send and respond the same in both runs.

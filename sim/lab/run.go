@@ -18,9 +18,9 @@ import (
 // Run is the outcome of one seed.
 type Run struct {
 	Seed uint64
-	// Violation is nil if all promises held.
+	// Violation is nil if all checked properties held.
 	Violation *Violation
-	// Hash is that of all events and messages. It differs between two runs of a seed if a node is not deterministic.
+	// Hash is a hash of all events and messages. It differs between two runs of a seed if a node is not deterministic.
 	Hash  string
 	Stats Stats
 
@@ -39,17 +39,20 @@ type Run struct {
 type Stats struct {
 	Simulated time.Duration
 	Messages  int
-	// Done are the operations with a response. The others were refused, or their outcome is unknown.
+	// Done counts the operations that got a response, Failed the operations that were refused, and Unknown the
+	// operations whose outcome is unknown.
 	Done, Failed, Unknown int
 	// Unchecked are the operations whose result the lab could not check: see [Operations].
 	Unchecked int
-	// Errors counts by operation the errors that passed, because a single machine returns them too. The lab cannot tell
-	// whether they are expected, so they are also Unchecked.
+	// Errors counts, by the operation's name, the errors that did not fail the test because a single machine returns
+	// them too. The lab cannot tell whether these errors are expected, so they also count as Unchecked.
 	Errors map[string]int
-	// Faults counts by kind. DiskFailures counts by the operation and the file that a crash or a full disk hit.
+	// Faults counts the faults by kind. DiskFailures counts crashes and full disks by the disk operation and the file
+	// that they hit.
 	Faults, DiskFailures map[string]int
 	// Survivals counts the runs in which every kind of request got a response while up to MostDown nodes were down for
-	// good. Stalls counts the runs in which that failed, without a violation: see System.Tolerates.
+	// good. Stalls counts the runs in which requests stalled instead, but the stall was no violation: see
+	// System.Tolerates.
 	Survivals, Stalls, MostDown int
 
 	errorTexts map[string]string // one for each key of Errors

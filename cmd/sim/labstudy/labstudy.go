@@ -1,12 +1,12 @@
-// Package labstudy compares your own protocol with Raft, on the same network and disks, with the same clients and events.
-// It is the main function of a program that has the command "sim study":
+// Package labstudy compares your own protocol with Raft, on the same network and disks, with the same clients and
+// events. It provides the main function of a program that works like the command "sim study", with your protocol added:
 //
 //	func main() { labstudy.Main(labstudy.Protocol{Name: "mine", Start: start}) }
 //
 //	go run . study raft -vary protocol=raft,mine -events='0s crash leader'
 //
-// It is no part of package concord/sim/lab, so that tests do not depend on the modules that draw plots. docs/protocols.md
-// has an example.
+// This package is separate from package concord/sim/lab, so that tests do not depend on the modules that draw plots.
+// docs/protocols.md has an example.
 package labstudy
 
 import (
@@ -27,17 +27,18 @@ import (
 	"concord/sim/study/raftstudy"
 )
 
-// Protocol is one that the lab can test as lab.Protocol(start, lab.Register). If it has leaders, its nodes implement
-// [protocol.Leader]. If they have roles, they implement [protocol.Specialist]. Runs are concurrent, so nodes must share no
-// variables.
+// Protocol describes a protocol that the lab can test as lab.Protocol(start, lab.Register). If it has leaders, its
+// nodes implement [protocol.Leader]. If the nodes have roles, they implement [protocol.Specialist]. Runs are
+// concurrent, so nodes must share no variables.
 type Protocol struct {
-	// Name is its value of the setting "protocol".
+	// Name selects the protocol in the study's setting "protocol", as in -vary protocol=raft,mine.
 	Name string
 	// Start starts a node that has its own timeouts, or none.
 	Start protocol.Protocol
 	// WithTimeouts replaces Start, for a protocol that takes the study's timeouts.
 	WithTimeouts func(protocol.Timeouts) protocol.Protocol
-	// Reads is a phrase for the report, such as "at the tail, from its own state". A ranking of throughputs depends on it.
+	// Reads tells the report how the protocol serves reads, such as "at the tail, from its own state". The report shows
+	// it because a ranking of throughputs depends on how reads are served.
 	Reads string
 }
 
