@@ -1,5 +1,5 @@
-// Package files is the small part of a file system that logs and snapshots need. [OS] is the operating system's. The
-// lab has one that crashes.
+// Package files is the small part of a file system that logs and snapshots need. [OS] is the operating system's file
+// system. Package concord/sim/lab supplies a file system that simulates crashes.
 //
 // A write is durable after a Sync of its file. A new name is durable after a Sync of its directory.
 package files
@@ -17,7 +17,7 @@ type FS interface {
 	Open(name string) (File, error)
 	// OpenReadWrite opens a file, and creates it if it does not exist.
 	OpenReadWrite(name string) (File, error)
-	// Create returns an empty file, in place of any that had the name.
+	// Create returns an empty file, in place of any file that had the name.
 	Create(name string) (File, error)
 	// OpenDir opens a directory, for Sync.
 	OpenDir(name string) (File, error)
@@ -50,8 +50,8 @@ func Read(disk FS, name string) ([]byte, error) {
 	return p, errors.Join(err, f.Close())
 }
 
-// Replace writes a file durably. A crash leaves the old contents or the new ones. After an error it deletes what it has
-// written, which may have filled the disk.
+// Replace writes a file durably. A crash leaves the old contents or the new contents. After an error Replace deletes
+// its temporary file, which may have filled the disk.
 func Replace(disk FS, name string, contents io.WriterTo) error {
 	temporary := name + ".new"
 	f, err := disk.Create(temporary)

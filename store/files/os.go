@@ -6,8 +6,8 @@ import (
 	"concord/internal/durable"
 )
 
-// OS is the file system of the operating system. Only the own user may read the files that it creates. On
-// Windows it refuses to create or write any, because their durability is not tested there.
+// OS is the file system of the operating system. Only the process's user may read the files that it creates. On Windows
+// it refuses to create or write files, because their durability is not tested there.
 var OS FS = system{}
 
 type system struct{}

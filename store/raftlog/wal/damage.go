@@ -12,7 +12,7 @@ import (
 	"concord/store/raftlog/internal/segment"
 )
 
-// ErrDamaged says that a file has changed or cannot be read, and that the log works all the same.
+// ErrDamaged means that a file of the log has changed or cannot be read, but that the log still works.
 var ErrDamaged = errors.New("a file of the raft log is damaged")
 
 func survivable(damage error) error {
@@ -22,12 +22,14 @@ func survivable(damage error) error {
 	return fmt.Errorf("%w: %w", ErrDamaged, damage)
 }
 
-// Damage returns what Open, Verify or a failed read has found, as an ErrDamaged. The log then takes writes as ever, but
-// may not open again. A Repair and a compaction past the damage make it nil again. It takes no lock.
+// Damage returns the damage that Open, Verify or a failed read has found, as an error that wraps ErrDamaged, or nil. A
+// damaged log still accepts writes, but the next Open may fail. After a [Repair] and a compaction past the damage,
+// Damage returns nil again. Damage takes no lock.
 func (l *Log) Damage() error { return survivable(l.files.Damage()) }
 
-// Verify reads the log's files by their names, past the page cache, and returns Damage. Any other error means that it
-// did not get through. It calls pace, which may be nil, before each read. Any goroutine may call it beside the writer.
+// Verify reopens the log's files by name, reads them bypassing the page cache, and returns the result of [Log.Damage].
+// Any other error means that Verify could not finish. It calls pace, unless that is nil, before each read. Any
+// goroutine may call Verify concurrently with the writer.
 func (l *Log) Verify(ctx context.Context, pace func(bytes int) error) error {
 	if err := l.files.Verify(paced(ctx, pace)); err != nil {
 		return fmt.Errorf("raftlog: %w", err)
@@ -49,8 +51,8 @@ func paced(ctx context.Context, pace func(int) error) func(int) error {
 	}
 }
 
-// Check is Verify for a log that is not open, and changes nothing. It returns the error that Open would, or ErrDamaged
-// for damage that Open survives. A folder without a log has none.
+// Check is like Verify for a log that is not open, and changes nothing. It returns the error that Open would return, or
+// ErrDamaged for damage that Open survives. For a folder without a log it returns nil.
 func Check(ctx context.Context, fs files.FS, dir string, pace func(bytes int) error) error {
 	r := newRecovery(fs, dir)
 	found, err := r.read(paced(ctx, pace))
@@ -68,12 +70,13 @@ func (r *recovery) lacksTail(found *segment.Contents) bool {
 	return found.Torn || r.l.tip.end.Before(r.record.mark.Lost)
 }
 
-// GiveUpEnd lets a log open again whose only fault is that it has lost all records of where it ends, and tells whether
-// it has done so. The log then counts as having lost one entry, although it may lack any number, or none. That is only
-// safe for a cluster's only server, so a log whose configuration has others stays corrupt. The log must not be open.
+// GiveUpEnd repairs a log whose only fault is that it has lost all records of where it ends, so that Open accepts the
+// log again. It reports whether it has done so. The log then counts as having lost one entry, although it may lack any
+// number of entries, or none. That is only safe for a cluster's only server, so a log whose Raft configuration has
+// other servers stays corrupt. The log must not be open.
 //
 // The missing entries may have added servers. A caller that cannot rule that out passes a function fence, which writes
-// something that keeps the server from running. The log does not open again before that has succeeded.
+// something that keeps the server from running. Open does not accept the log until fence has succeeded.
 func GiveUpEnd(fs files.FS, dir string, fence func(*Log) error) bool {
 	r := newRecovery(fs, dir)
 	if _, corrupt := errors.AsType[*CorruptError](r.noRecord); !corrupt {
@@ -106,20 +109,22 @@ func GiveUpEnd(fs files.FS, dir string, fence func(*Log) error) bool {
 
 // Remains is what can be read of a log.
 type Remains struct {
-	// Entries have no gaps. Those behind Committed may never have been committed.
+	// Entries have no gaps. The entries after the index Committed may never have been committed.
 	Entries []raft.Entry
-	// Committed is the index of the log's Mark, or 0. It may lie behind the entries.
+	// Committed is the committed index in the log's Mark, or 0. It may be greater than the index of the last of the
+	// Entries.
 	Committed uint64
-	// LastIndex is where the readable part of the log ends, also if it begins too late for any Entries.
+	// LastIndex is where the readable part of the log ends. It is set even if Entries is empty because the log begins
+	// after the requested index.
 	LastIndex uint64
 	// Identity is the node that has claimed the log, or empty.
 	Identity string
-	// LostLastBatch tells that the log lacks a last batch that had been durable.
+	// LostLastBatch reports that the log lacks a last batch that had been durable.
 	LostLastBatch bool
 }
 
-// Salvage reads the entries behind an index from a log that is not open, as far as they are readable, and changes
-// nothing. It returns them also with an error, which is the one that Open would return.
+// Salvage reads the entries that follow the index after from a log that is not open, as far as they are readable, and
+// changes nothing. If Open would fail, Salvage returns that error together with the entries.
 func Salvage(fs files.FS, dir string, after uint64) (Remains, error) {
 	r := newRecovery(fs, dir)
 	r.kept = &window[raft.Entry]{first: after + 1}
@@ -128,11 +133,12 @@ func Salvage(fs files.FS, dir string, after uint64) (Remains, error) {
 		LastIndex: r.l.s.LastIndex, LostLastBatch: err == nil && r.lacksTail(found)}, err
 }
 
-// Repair moves a log away from its Damage. The log writes its small files again, leaves a damaged segment for a new one,
-// and drops the segments that it does not need. What remains goes with a compaction up to the first of the Entries. If
-// there is no room for the new files, nothing changes. To repeat a repair costs little.
+// Repair is a task (see Task.Repair) that moves a log away from its [Log.Damage]. The log rewrites its small files,
+// continues in a new segment file if the current segment is damaged, and drops the segments that it does not need. A
+// compaction up to the first of the Entries removes the remaining damage. If the disk has no room for the new files,
+// nothing changes. Repeating a repair costs little.
 type Repair struct {
-	// Entries are the log's last ones, from the driver's memory. They are written again if they lie in or before a
+	// Entries are the log's last entries, from the driver's memory. They are written again if they lie in or before a
 	// damaged segment.
 	Entries []raft.Entry
 }

@@ -10,23 +10,26 @@ import (
 	"concord/store/raftlog/internal/segment"
 )
 
-// Mark is what a server knew about commits at some time. A driver may store one now and then, with Task.Mark. From the
-// first one on, Open also notices if the log has lost its end, or all records of where that is.
+// Mark is what a server knew about commits at some time. A driver may store a mark now and then, with Task.Mark. Once a
+// mark is stored, Open also notices if the log has lost its last entries, or all records of where it ends.
 type Mark struct {
 	// Committed is an entry that was committed, and durable in this log.
 	Committed raft.Position
-	// Fresh is a time of the wall clock, since 1970, at which no later entry was committed; 0: none is known.
+	// Fresh is a wall-clock time, as the duration since 1970, at which no entry after Committed had been committed. It
+	// is 0 if no such time is known.
 	Fresh time.Duration
-	// Lost is where the log ended before Open dropped a damaged last batch. The server may have acknowledged those entries,
-	// so Resume passes it on as raft.InitialState.Lost. The driver repeats Lost until Committed has reached it.
+	// Lost is where the log ended before Open dropped a damaged last batch. The server may have acknowledged those
+	// entries, so Resume passes it on as raft.InitialState.Lost. The driver repeats Lost in each new mark until
+	// Committed has reached it.
 	Lost raft.Position
 }
 
-// Mark returns the last mark. It is zero if there is none, if it is damaged, or if an earlier release has written to the
-// log since. Only a claimed log keeps it through every crash. Call it from the writing goroutine.
+// Mark returns the last stored mark. The result is zero if there is no mark, if the mark is damaged, or if an earlier
+// release has written to the log since. Only after [Log.Claim] does the mark survive every crash. Call Mark from the
+// writing goroutine.
 func (l *Log) Mark() Mark { return l.marks.mark }
 
-// LostLastBatch tells that Open has taken the last batch for a torn write, although it had been durable.
+// LostLastBatch reports whether Open has dropped the last batch as a torn write, although the batch had been durable.
 func (l *Log) LostLastBatch() bool { return l.lostLastBatch }
 
 // markRecord is the content of the file COMMIT.

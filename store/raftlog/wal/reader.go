@@ -13,7 +13,8 @@ import (
 // between is how many other bytes may be between two entries of one read: as many as a group begins with.
 const between = 256
 
-// Entries reads the entries from lo to hi, at most maxBytes of them but at least one.
+// Entries reads the entries from index lo to index hi, inclusive. It stops early once the entries have reached
+// maxBytes, so the last entry may exceed that size. It returns at least one entry.
 func (l *Log) Entries(lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
 	at, err := l.locate(lo, hi, maxBytes)
 	if err != nil {

@@ -17,11 +17,12 @@ var ErrMismatch = errors.New("the raft log and the state are inconsistent")
 // So use Resume if you save the state and compact the log.
 func (l *Log) InitialState() (raft.InitialState, error) { return l.Resume(l.State().Meta) }
 
-// Resume reads the log for raft.New, for a state machine that starts from a snapshot. The node then hands out only the
-// entries behind it, however many older ones the log keeps. Save the SnapshotMeta atomically with the state.
+// Resume reads the log for raft.New, for a state machine that starts from a snapshot. The Raft node then hands out only
+// the entries after the snapshot, however many older entries the log keeps. Save the SnapshotMeta atomically with the
+// state.
 //
-// A crash may come between installing a leader's snapshot and the Reset of the log. Resume then does the Reset. It
-// fails with ErrMismatch if no server can have left this log beside this state.
+// A crash may come between installing a leader's snapshot and the Reset of the log. Resume then does the Reset. Resume
+// fails with ErrMismatch if the log and the snapshot cannot belong together.
 func (l *Log) Resume(state raft.SnapshotMeta) (raft.InitialState, error) {
 	if err := l.fits(state); err != nil {
 		return raft.InitialState{}, err
@@ -65,7 +66,7 @@ func (l *Log) fits(state raft.SnapshotMeta) error {
 	return nil
 }
 
-// Contains tells whether the log has the last entry of a snapshot, or begins behind it.
+// Contains reports whether the log has the last entry of a snapshot, or begins after that entry.
 func (l *Log) Contains(state raft.SnapshotMeta) (bool, error) {
 	if s := l.State(); state.Index < s.FirstIndex || state.Index > s.LastIndex {
 		return state.Index < s.FirstIndex, nil

@@ -1,12 +1,13 @@
 // Package wal keeps a server's Raft log, its hard state and its identity in files of their own. It needs no other
-// module. Package concord/replica uses it for you; this page is for who writes a driver.
+// module. Package concord/replica uses it for you. This page is for authors of a driver, the code that runs a raft.Node
+// and does its I/O.
 //
 // A driver calls [Open] with files.OS, and starts its node from [Log.InitialState], or from [Log.Resume] if its state
 // machine restarts from a snapshot. It writes the HardState and Entries of each Ready with [Log.Write], and answers
 // Ready.LogReads with [Log.Entries].
 //
-// Each commit is one checksummed group, durable as a whole. When the log is opened, it reads the groups and repeats
-// their effects. Memory has the place of each entry, but not the entries.
+// Each batch of writes is stored as one checksummed group, which is durable as a whole. Open reads the groups and
+// replays them. The log keeps the file position of each entry in memory, but not the entries themselves.
 package wal
 
 import (
@@ -22,9 +23,9 @@ import (
 // ErrIdentity says that the log was written by another node.
 var ErrIdentity = errors.New("raftlog: the data directory belongs to another node")
 
-// CorruptError says that an entry, or a named record, has changed on the disk.
+// CorruptError reports that an entry, or another record that Reason names, is damaged on the disk.
 type CorruptError struct {
-	Index  uint64 // 0: not an entry
+	Index  uint64 // the damaged entry's index, or 0 if the damage is not in an entry
 	Reason string
 }
 
@@ -42,20 +43,22 @@ func (e *CorruptError) Error() string {
 // State is everything in the log besides its entries.
 type State struct {
 	HardState raft.HardState
-	// Meta is the point behind which the log begins.
+	// Meta describes the snapshot after whose last entry the log begins.
 	Meta raft.SnapshotMeta
 	// FirstIndex is Meta.Index+1; the log is empty if LastIndex is Meta.Index.
 	FirstIndex, LastIndex uint64
 }
 
-// FormatFile is the name of a file that is in the folder of a log once it was made.
+// FormatFile is the name of a file that the folder of every created log contains.
 const FormatFile = segment.FormatFile
 
-// Sizes say how large the log's files are; the zero value has the defaults. Segment is the size of a file (16 MiB).
-// Ahead is how many zeros are written at once ahead of the end (1 MiB). Spares has no effect: old files are deleted.
+// Sizes say how large the log's files are. A field that is zero gets its default. Segment is the size of one file, by
+// default 16 MiB. Ahead is how many zero bytes are written at once to preallocate space after the log's end, by default
+// 1 MiB. Spares has no effect, because old files are deleted.
 type Sizes = segment.Sizes
 
-// Log is the Raft log of one server. One goroutine writes; any may read entries and the state at the same time.
+// Log is the Raft log of one server. One goroutine writes to it. Any goroutine may read the entries and the state
+// concurrently.
 type Log struct {
 	files         *segment.Log
 	admission     *admissionFile
@@ -79,12 +82,12 @@ type location struct {
 	at, n   uint32
 }
 
-// Open opens the log in dir, or makes one, and checks all of it. It refuses a log of another format. A log with a gap
-// or with damage is a *CorruptError, unless it needs none of the damaged bytes: see [Log.Damage]. The caller
-// makes sure that no other process has it open.
+// Open opens the log in dir, or creates it, and checks all of it. It refuses a log of another format. A log with a gap
+// or with damage is a *CorruptError, unless the log needs none of the damaged bytes: see [Log.Damage]. The caller makes
+// sure that no other process has the log open.
 func Open(fs files.FS, dir string) (*Log, error) { return OpenSized(fs, dir, Sizes{}) }
 
-// OpenSized is Open with files of other sizes than usual, which may change each time.
+// OpenSized is like Open, but with the given sizes of files. The sizes may differ each time that a log is opened.
 func OpenSized(fs files.FS, dir string, sizes Sizes) (*Log, error) {
 	return newRecovery(fs, dir).open(sizes)
 }
@@ -111,7 +114,7 @@ func (r *recovery) open(sizes Sizes) (*Log, error) {
 	return l, nil
 }
 
-// Close closes the log, while nobody writes.
+// Close closes the log. No write may be in progress.
 func (l *Log) Close() error {
 	l.marks.close()
 	return l.files.Close()
@@ -155,14 +158,14 @@ func (l *Log) Claim(nodeID string) error {
 		"or the node ID it was created with", ErrIdentity, l.identity, nodeID)
 }
 
-// Promise returns the last promise of SetPromise, empty if there is none.
+// Promise returns the value of the last SetPromise, or "" if there was none.
 func (l *Log) Promise() string {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.promise
 }
 
-// SetPromise keeps the bootstrap promise, durably.
+// SetPromise durably stores a string for the driver. Concord's agents store their bootstrap vote in it.
 func (l *Log) SetPromise(promise string) error {
 	if err := l.put(kindPromise, func(p []byte) []byte { return append(p, promise...) }); err != nil {
 		return err
@@ -200,10 +203,10 @@ func (l *Log) write(group []byte, after tip) (segment.Place, error) {
 	return at, nil
 }
 
-// Reset empties the log, which then begins behind the snapshot.
+// Reset empties the log, which then begins after the snapshot.
 func (l *Log) Reset(meta raft.SnapshotMeta) error { return l.beginAt(meta, meta.Index) }
 
-// CompactTo drops the entries up to and including that of the snapshot. A log that begins later stays as it is.
+// CompactTo drops the entries up to and including the snapshot's last entry. A log that begins later stays as it is.
 func (l *Log) CompactTo(meta raft.SnapshotMeta) error {
 	s := l.State()
 	if meta.Index <= s.Meta.Index {

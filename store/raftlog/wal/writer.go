@@ -30,12 +30,12 @@ type Task struct {
 	// Seq is for the caller, which may number its tasks. The log ignores it.
 	Seq       uint64
 	HardState *raft.HardState
-	// Entries replace those from the first one's index on.
+	// Entries are appended. They replace any entries of the log from the index of Entries[0] on.
 	Entries []raft.Entry
-	// Promise is for SetPromise, Reset for Reset, and Compact for CompactTo.
+	// Promise, Reset and Compact, if not nil, have the effects of Log.SetPromise, Log.Reset and Log.CompactTo.
 	Promise        *string
 	Reset, Compact *raft.SnapshotMeta
-	// Probe makes the disk complete a write that changes nothing, to show that it still works.
+	// Probe makes the disk complete a write that changes nothing, to show that the disk still works.
 	Probe bool
 	// Mark is stored after all tasks of the Write, with a sync of its own. If that fails, the log has no mark.
 	Mark   *Mark
@@ -98,7 +98,7 @@ func (l *Log) writeRare(t Task) error {
 	return nil
 }
 
-// Begin begins a batch. Only one is open at a time: one that was not committed is dropped.
+// Begin begins a batch. Only one batch is open at a time: Begin drops an earlier batch that was not committed.
 func (l *Log) Begin() *Writer {
 	w := &l.w
 	w.l, w.group, w.s, w.added = l, newGroup(w.group), l.State(), window[location]{items: w.added.items[:0]}
@@ -106,7 +106,8 @@ func (l *Log) Begin() *Writer {
 	return w
 }
 
-// Add adds a hard state, unless it is nil, and entries, which replace those from the first one's index on.
+// Add adds a hard state, unless hs is nil, and entries to the batch. The entries replace any entries of the log from
+// the index of entries[0] on.
 func (w *Writer) Add(hs *raft.HardState, entries []raft.Entry) error {
 	if len(entries) > 0 {
 		if first := entries[0].Index; first > w.s.LastIndex+1 || first < w.s.FirstIndex {
