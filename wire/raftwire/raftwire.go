@@ -1,9 +1,9 @@
 // Package raftwire encodes the messages of package raft, in the bytes that Concord's servers send. It needs no other
 // module. Use it if you drive a raft.Node yourself.
 //
-// A message is a version byte and a MessagePack array. New fields come only at the end, and a decoder skips those that
-// it does not know, so releases can be mixed. The encoding has no length and no checksum: framing is the transport's
-// job.
+// A message is a version byte and a MessagePack array. New fields come only at the end, and a decoder skips the fields
+// that it does not know, so releases can be mixed. The encoding has no length and no checksum: framing is the
+// transport's job.
 package raftwire
 
 import (
@@ -138,7 +138,7 @@ func appendSnapshot(p []byte, m *raft.Message) []byte {
 
 func readDuration(r *reader) time.Duration { return time.Duration(r.Int()) }
 
-// Type is the type of an encoded message, without decoding the rest; 0 if it is malformed.
+// Type returns the type of an encoded message without decoding the rest, or 0 if the message is malformed.
 func Type(p []byte) raft.MessageType {
 	r := codec.Begin(p)
 	r.Fields(22)
