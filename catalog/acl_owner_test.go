@@ -117,7 +117,10 @@ func (s survey) String() string {
 }
 
 // Whatever a client sends, its token may write each row that changes, as the row was and as it is, unless the change is
-// one of the cascades. That also holds before an upgrade is finished. With -v the test prints its counts.
+// one of the listed cascades. That also holds before an upgrade is finished.
+//
+// The test gives generated commands to tokens with no rights and with narrow rights. It compares the rows before and
+// after with a model of their owners (acl_owner_model_test.go). With -v the test prints its counts.
 func TestAWriteNeedsThePermissionOfEveryRow(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]cluster{"finished": finished, "upgrading": upgrading} {

@@ -20,6 +20,10 @@ import (
 // allocations are those of the whole process, for one request.
 type allocations struct{ objects, bytes uint64 }
 
+// TestAllocationsOfRequests measures what a server allocates for a PUT, a GET, a health query and a registration, from
+// socket to response, and prints that with -v. It fails a fifth above the figures in its table, except under the race
+// detector or coverage.
+//
 // A server with a data directory and the history takes one request at a time, so a write also pays for a whole batch.
 // The test counts the allocations of the process, so it does not run in parallel.
 func TestAllocationsOfRequests(t *testing.T) {

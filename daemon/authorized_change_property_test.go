@@ -309,7 +309,8 @@ func (d changeDrawer) request() (kind string, f endpoint.AgentChange) {
 }
 
 // Whatever a client asks of an agent, each service or check that changes is one that its token may write, under both
-// its old and its new owner. That holds at the agent, and in the catalog once the agent has lent its own tokens.
+// its old and its new owner. That holds at the agent, and in the catalog once the agent has lent its own tokens. The
+// test lists the cascades that it excuses, and prints its counts with -v.
 func TestAgentChangesOnlyWhatTheTokenMayWrite(t *testing.T) {
 	t.Parallel()
 	counts, clients := map[string]int{}, holders()

@@ -58,8 +58,9 @@ type foreignRoot struct {
 	remote, later *authority.Leaf // of a secondary datacenter, and below the next root
 }
 
-// The CA takes roots that OpenSSL has made: self-signed ones, and intermediates of a company with and without their
-// chain. OpenSSL and both kinds of proxy trust what it signs then, and nothing else of that company.
+// TestForeignRoots gives the mesh CA 48 roots that OpenSSL has made: eight kinds of key, self-signed or a company's
+// intermediate with and without its chain, built in and in Vault. OpenSSL, Envoy and the built-in proxy must verify the
+// leaves that the CA then signs, with and without an export. They must refuse the leaf of a sibling CA of that company.
 func TestForeignRoots(t *testing.T) {
 	t.Parallel()
 	need.Programs(t, "envoy", "openssl")

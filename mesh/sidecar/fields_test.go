@@ -25,7 +25,16 @@ const (
 	excused     = "excused"
 )
 
-// TestEachFieldCounts changes each setting of testdata/fields.txt, for each proxy that it concerns.
+// TestEachFieldCounts changes each field of each mesh config entry, and each key of Config in Consul's reference, for
+// each kind of proxy that the setting concerns. The entries pass through the validation of a write, the catalog and
+// mesh/follow. The proxy must change, or a warning or refusal must name the field, or testdata/fields.txt must give a
+// reason or another test. A reason that is no longer needed fails too. With -v the test prints the counts.
+//
+// For Envoy, the test compares the resources and the bootstrap configuration. For the built-in proxy, it compares what
+// the proxy derives from the state, without the entries in that state, and what becomes of some requests in virtual
+// time. The test shows that a field has an effect, and not that the effect is right.
+//
+// TestEachFieldHasACase finds the fields by reflection, and fails for a new field.
 func TestEachFieldCounts(t *testing.T) {
 	t.Parallel()
 	table, b := readFields(t), newBench(t)

@@ -121,6 +121,9 @@ func TestAllAdviceIsCarriedOut(t *testing.T) {
 // firstTierAdvice is the only case that runs without a tag. Each case takes a second or two.
 const firstTierAdvice = "other-cluster/switch/open"
 
+// TestAdvice and TestAdviceInOtherCases follow the remedies that the product prints about quorum, identity or recovery.
+// With -tags system,search they follow all remedies. The settings include surviving servers that have crashed, and
+// servers whose gossip key or certificate is refused.
 func TestAdvice(t *testing.T) {
 	t.Parallel()
 	require.Contains(t, followAdvice(t, func(name string) bool { return name == firstTierAdvice }), firstTierAdvice)

@@ -23,8 +23,12 @@ import (
 	"concord/internal/routecalls"
 )
 
-// A read has the same status, body and metadata as a plain GET, as a blocking query, in a stream, and as a call of one
-// of Consul's agents. That holds for tokens with and without its permissions, and for odd names.
+// TestAllCallersGetTheSameResponse sends each GET of internal/routecalls as a plain request, as a blocking query, as a
+// parked blocking query, in a stream, and as an RPC of Consul's agents. It uses tokens with and without the
+// permissions, and odd names. Status, body and metadata must be equal, except for the differences that
+// callers_differences_system_test.go lists. The gRPC calls of Consul's agents and their snapshots are not compared.
+//
+// TestEveryReadNamesItsCallers fails until a new GET has a row in readRoutes.
 func TestAllCallersGetTheSameResponse(t *testing.T) {
 	t.Parallel()
 	routes := documentedRoutes(t)

@@ -46,8 +46,12 @@ var credentialChanges = []struct {
 		plain: "not server.dc1." + otherDomain, secure: keeps},
 }
 
-// An operator changes a credential, an address or the domain, one agent after the other, while a client writes. Each cell
-// keeps the cluster, or tells the operator before any harm.
+// An operator changes a certificate, its path, the CA, the gossip key, an address or the domain, one agent after the
+// other, while a client writes. Each change runs with and without secure, and with a server or a client agent absent.
+// Each such cell states whether the cluster keeps working, or whether the operator is told before any harm.
+//
+// The first tier runs two cells, and the system tier runs all cells. These tiers wait for old connections to close
+// after a reload of the certificates for RPC. The search tier waits for that in every cell.
 func TestChangesBesideAWriter(t *testing.T) {
 	t.Parallel()
 	few := []string{"path/secure/nobody absent", "address/secure/client absent"}

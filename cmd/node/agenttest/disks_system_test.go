@@ -30,8 +30,34 @@ var (
 
 const cellsPerProcess = 20
 
-// No fault of a disk leads to wrong data, and the cluster recovers by itself if enough is left. The cells run in other
-// processes, because Pebble may panic on damage, and a failed store keeps its goroutines and memory.
+// TestDiskFaults shows that no fault of a disk leads to wrong data, and that the cluster recovers by itself if enough
+// data is left.
+//
+// It damages each kind of file and block (disks_targets_system_test.go) with a flipped bit, zeros, a truncation, a
+// removal and a read error, and it fills the disk. It does so at one, two and three servers, running and stopped, with
+// the real log and Pebble. A supervisor restarts each server that exits. Every read, also a stale read, is compared
+// with the acknowledged writes. Each repair also runs on disks that the state has filled, followed by the outage
+// guide's remedy (disks_full_system_test.go). Pairs of faults hit the small files and the log's end of one server
+// together, while only one other server has the last write (disks_pairs_system_test.go).
+//
+// Each combination is a cell, and has one of these outcomes:
+//
+//   - Recovered: all servers vote, and have all data. This outcome is always allowed.
+//   - Serving with damage, or stopped safely with an error that names the cause. These outcomes are allowed if a quorum
+//     of the logs is damaged, or all states, or a file outside the directory "server".
+//   - Unexplained, or wrong. These outcomes are never allowed.
+//
+// In concord.6 there were 1,357 cells: 1,041 recovered, 77 served with damage, and 239 stopped safely.
+//
+// The system tier runs a fixed sample, and the search tier runs all cells. The flag -disks is a pattern for the names
+// of cells, so this command runs all cells and prints the counts:
+//
+//	go test -tags system ./cmd/node/agenttest -v -run DiskFaults -disks=.
+//
+// TestEveryFileIsDamaged fails if a server's file in docs/data-directory.md has neither a cell nor an excuse.
+//
+// The cells run in other processes, because Pebble may panic on damage, and a failed store keeps its goroutines and
+// memory.
 func TestDiskFaults(t *testing.T) {
 	t.Parallel()
 	cells := slices.DeleteFunc(diskCells(), unselected())

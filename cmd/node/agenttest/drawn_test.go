@@ -28,8 +28,9 @@ var notDrawn = map[string]string{
 	"*wire.Clients":          "It only reads, and bypasses Agent.Do, where this test would see it.",
 }
 
-// A check finds nothing in what no generator draws. So this test runs the generators, and compares what they have
-// drawn with the product's tables. docs/api.md is made from that of the routes.
+// A check finds nothing in what no generator draws. So this test runs the generators of TestOutcomesOfRequests and of
+// catalog/catalogtest. It fails for each route other than a GET, and for each procedure, command and query, that no
+// generator draws, unless notDrawn gives the reason. docs/api.md is made from the same table of routes.
 func TestEverythingIsDrawn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a dozen clusters")

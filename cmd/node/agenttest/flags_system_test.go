@@ -194,6 +194,9 @@ func emptyTexts(c flagCase, all []*flag.Flag) (flags []string) {
 	return flags
 }
 
+// TestEachFlagCounts runs each command that changes something, with and without each of its flags. The stored records
+// must differ, or the command must refuse the flag or warn of it. The cases are in flags_test.go.
+//
 // This test is not parallel, because some commands write to the current directory.
 func TestEachFlagCounts(t *testing.T) {
 	busy.Excuse(t, "it compares the whole state")

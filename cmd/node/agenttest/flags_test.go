@@ -274,7 +274,8 @@ func flagsOfVerbs() map[string][]*flag.Flag {
 	return all
 }
 
-// A flag with several cases counts once, and as one with an effect if any case shows that.
+// TestEachFlagHasACase fails for a flag or a command that has neither a case nor a reason in this file. With -v it
+// prints the counts. A flag with several cases counts once, and counts as having an effect if any case shows an effect.
 func TestEachFlagHasACase(t *testing.T) {
 	t.Parallel()
 	const excused, refused, effective = 1, 2, 3

@@ -4,8 +4,20 @@ package agenttest
 
 import "testing"
 
-// Whatever one server suffers, all readers show each commit within 10 s, all ages are true, and so is the failure
-// tolerance. In each cell the victim is also the own agent of some readers. With -v it logs the worst delays.
+// TestOneServerMisleadsNobody has a cluster for each fault of serverFaults, at the leader, at a follower and at a
+// nonvoter. Readers of every kind run at the faulty server, at agents that use that server, in a secondary datacenter
+// and at a peer. Then a check fails, an intention denies, a token is deleted and a key changes: right after the fault,
+// and again 20 s later.
+//
+//   - Each reader must show each change within 10 s, and never return to older data. Where a reader cannot,
+//     serverFaults says why.
+//   - No response may claim to be younger than a commit that it lacks.
+//   - If autopilot reports a failure tolerance from 10 s after the fault, the test stops a healthy follower, and
+//     writes.
+//
+// The first tier runs two of these cells. With -v the test logs the worst delay for each fault. The test itself speaks
+// the protocols of proxies and of Consul's agents. TestReadersLeaveAFaultyServer in cmd/node/e2e repeats two faults
+// with real servers.
 func TestOneServerMisleadsNobody(t *testing.T) {
 	t.Parallel()
 	for _, f := range serverFaults {

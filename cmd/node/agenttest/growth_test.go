@@ -36,12 +36,16 @@ const smallEstate, estateGrowth = 10, 5
 // A read may differ by so much between the estates, for longer indexes and for neighbouring rows at which a scan ends.
 const spareRows, spareBytes = 4, 512
 
-// TestGrowthOfReads holds each reader to two rules, and counts the rows and bytes that a server reads from its store.
+// TestGrowthOfReads counts the rows and bytes that a server reads from its store, for each GET and each read of
+// Consul's agents. It does so in an estate (a datacenter's records), and in an estate five times as large. Each reader
+// must keep two rules:
 //
-//   - If the response does not grow with the estate, the work does not grow. Otherwise it grows no faster than the estate.
+//   - If the response does not grow with the estate, the work does not grow. Otherwise the work grows no faster than
+//     the estate.
 //   - A write that does not change the response causes no work for a reader that waits.
 //
-// growthExceptions has the readers that break a rule, with the reasons. With -v, the test prints each cost.
+// growthExceptions has the readers that break a rule, with the reasons. An exception that is no longer needed fails
+// too. With -v, the test prints each cost. TestGrowthCoversEveryRead fails until a new GET or RPC method has a case.
 func TestGrowthOfReads(t *testing.T) {
 	t.Parallel()
 	cases := growthCases()

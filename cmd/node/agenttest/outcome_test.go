@@ -11,7 +11,21 @@ import (
 	"concord/internal/tier"
 )
 
+// TestOutcomesOfRequests checks the table of failed writes in docs/guarantees.md, for every route that is not a GET.
 // Each request is applied at most once, never after a later write, and not at all if its response says so.
+//
+// A generator (outcome_requests_test.go) makes a request, which must first succeed and have an effect without a fault.
+// Then the request's responses are lost, the leader is paused or cut off, or the request's token is missing, too weak
+// or revoked. The test compares the servers' tables and the agent's own state before and after. A refused request must
+// leave both unchanged. As soon as the request has an effect or a response, another client overwrites the same record,
+// and nothing may change after that write.
+//
+//   - The first tier runs the generators for a key, the CA's configuration and a restore. A fault begins before the
+//     handler's last write, and before each later request to the servers.
+//   - The system tier runs the other generators in the same way, in TestOutcomesOfOtherRequests. A request that changes
+//     nothing at the servers gets only a lost response and the wrong tokens.
+//   - The search tier runs all generators, at a client agent and at a follower. A fault begins before each of the
+//     handler's requests to the servers.
 func TestOutcomesOfRequests(t *testing.T) {
 	t.Parallel()
 	checkOutcomes(t, requestGroups[:sampledGroups])
