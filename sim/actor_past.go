@@ -20,7 +20,12 @@ const largeValue = 9000
 
 var pastUsers = workload{"history", makePastUsers}
 
-// makePastUsers are an operator who turns the history on and uses it, and a reader of the past.
+// makePastUsers makes an operator who turns the history on and uses it, and a reader of the past. pastModel in
+// check_past.go checks what they see.
+//
+// Half of the seeds have Options.History. Half of these seeds begin with the history on, and in the other half a config
+// entry turns it on. The operator reverts keys, purges values, and changes the limits and the excluded prefixes.
+// Another actor reports uses of tokens, which must wake no blocking query (actor_tokenuses.go).
 func makePastUsers(w *World) []actor {
 	if !w.Options.History {
 		return nil

@@ -17,8 +17,19 @@ import (
 	"concord/wire"
 )
 
-// pastModel reads only the present keys of the spare state machine, and so learns each state without the history's
-// help.
+// pastModel checks this invariant: on each server, a read of keys at an index or a time equals the state at that
+// moment, or is refused for a reason.
+//
+// The model (invariants/past.go) keeps the present keys of the spare state machine after each entry, so it knows every
+// state without the history's records. It checks reads and reverts against these states.
+//
+// Refusals must not hide a bug. The horizon may move only to a restore, or past records that are too old or too many.
+// Above the horizon, only an exclusion, a purge or a very large deletion excuses a refusal. The coverage table counts
+// each kind of response.
+//
+// This file also compares the history's rows in the servers' stores, their size with MaxBytes, and their times with the
+// times in the log. A simulated wall clock is wrong only at a leader that is cut off, so no leader's time is behind the
+// previous leader's time.
 type pastModel struct {
 	invariants.Past
 	machine *machine.Machine

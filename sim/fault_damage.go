@@ -16,7 +16,12 @@ var damageFaultKinds = []faultKind{
 	{"log-loss", 5 * second, 15 * second, (*nemesis).loseLog},
 }
 
-// damaging is the preset in which states are damaged beside whole logs, and logs beside whole states.
+// damaging is the preset "damage", in which states are damaged beside whole logs, and logs beside whole states.
+// state-rot spoils a block that only a snapshot needs. state-loss makes a state unusable. log-loss takes the log of a
+// server whose state may be whole.
+//
+// The states of all servers may be damaged, and each state must be whole again in the end. If the logs reach back to no
+// whole state, the damage disappears again, like a transient read error.
 func damaging(seed uint64) Options {
 	r := prng.New(seed).Fork("options/damage")
 	o := base("damage", seed, r)

@@ -17,7 +17,19 @@ var lateFaultKinds = []faultKind{
 	{"slow-clocks", 2 * second, 5 * second, (*nemesis).slowClocks},
 }
 
-// late is the preset of those faults. They need elections, restarts, snapshots and reads, so all of these are frequent.
+// late is the preset of lateFaultKinds and of oldResponses. These faults need elections, restarts, snapshots and reads,
+// so leadership transfers, crashes and wipes are frequent. Odd seeds have five servers.
+//
+// A random delay seldom ends just when an old message can be mistaken for a new message. And while every lease is
+// right, a consistent read that wrongly relies on a lease does no harm. Four faults bring these moments about:
+//
+//   - hold keeps some of Raft's messages as they reach a server, or copies of these messages. Each message is delivered
+//     at once, or after the receiver's next change of term or role, campaign, restart or read.
+//   - old-responses, in even seeds, restarts a host. Each of the host's first requests is followed by the first
+//     responses that the same server sent to the host before the restart (fault_echo.go). A real connection closes with
+//     its process, so this fault tests the second defence: the numbers of attempts.
+//   - vm-pause pauses the leader and stops both its clocks, so that the leader notices nothing (fault_lease.go).
+//   - slow-clocks lets both clocks of the leader run at a fifth of their speed or less (fault_lease.go).
 func late(seed uint64) Options {
 	r := prng.New(seed).Fork("options/late")
 	o := base("late", seed, r)

@@ -12,9 +12,19 @@ import (
 	"concord/wire"
 )
 
-// These faults make a lease wrong. Both clocks of the leader stop or slow down together, so it cannot notice. The other
-// servers elect a successor, and clients go on reading at the old leader. Default reads may then be stale, but
-// consistent ones may not.
+// The faults vm-pause and slow-clocks make a lease wrong. Both clocks of the leader stop or slow down together, so the
+// leader cannot notice. Both faults also cut the leader off from the other servers, except perhaps one follower, and
+// the other servers elect a successor. Extra clients write at the successor. They read in both modes at the old leader,
+// at that follower and at the client agents (actor_aimed.go).
+//
+// Invariant: writes and consistent reads stay linearizable. Only the following is excused:
+//
+//   - A default read, if the server that answered it was misled after the call. The old leader is misled from its
+//     successor's election until it steps down. A follower is misled whenever it gets a read index from the misled
+//     leader. The history checks such a read as a stale read. Other actors get an error in place of the response.
+//   - A session's renewal during which any server was misled, and an abandoned write that was under way during the
+//     fault.
+//   - The old leader's lease of that term, in the checks "lease" and "commit during a lease".
 
 // pauseVM pauses the leader with its clocks, as a hypervisor does. Its links to the other servers return a little
 // after it goes on.

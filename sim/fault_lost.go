@@ -18,8 +18,10 @@ const (
 	LoseMajority DiskLoss = "majority"
 )
 
-// losingDisks is the preset in which disks are lost also without a leader, during a change of membership, and while
-// the other voters are behind.
+// losingDisks is the preset "disks". Most presets destroy only a disk that the leader can spare at once. This preset
+// goes as far as docs/fault-model.md: it destroys any minority of the disks at any moment, also without a leader,
+// during a change of membership, and while the other voters are behind. Every fourth seed may destroy all disks but
+// one. Without a quorum the cluster need not converge, but the invariants and linearizability must hold.
 func losingDisks(seed uint64) Options {
 	r := prng.New(seed).Fork("options/disks")
 	o := base("disks", seed, r)

@@ -13,7 +13,10 @@ var survivorFaultKinds = []faultKind{
 	{"tail-rot", 2 * second, 6 * second, (*nemesis).rotTail},
 }
 
-// surviving is the preset in which servers depend on their own logs.
+// surviving is the preset "survivor", in which servers depend on their own logs. It damages the logs of running
+// servers, and each log must be whole again 2 s later. It also starts one server alone after a power failure. Only such
+// a server may serve older data than it had applied, by some seconds (check_replay.go), and the age that it reports
+// must be true.
 func surviving(seed uint64) Options {
 	r := prng.New(seed).Fork("options/survivor")
 	o := base("survivor", seed, r)

@@ -8,8 +8,20 @@ import (
 	"concord/wire"
 )
 
-// volume is the file system of a server's disk, if that has a size. It models what node/runner does about space: the
-// reserve, the measurements, and the writes that wait. When you change one of these there, change this file too.
+// volume is the file system of a server's disk, if that disk has a size. In other runs nothing is measured, so disks
+// are infinite. A volume models what node/runner does about space: the reserve, the measurements that the node gets,
+// and the writes that wait because they would take the last part of the reserve. When you change one of these there,
+// change this file too.
+//
+// These things take space:
+//
+//   - Each log entry, until the log drops its segment.
+//   - Each row that is written, also by a deletion, until a sweep runs. The sweep needs room itself.
+//   - A deleted or overwritten row, until no open snapshot has the row and a sweep runs.
+//   - A snapshot that is being received, until it replaces the state or does not fit.
+//
+// The model has no compression, no rounding to blocks, and no compaction that fails. Tests of whole agents cover these
+// three.
 type volume struct {
 	h    *Host
 	size int64

@@ -11,8 +11,30 @@ import (
 )
 
 // Liveness mode, after TigerBeetle's simulator. A cluster that is healed as a whole hides each dependency on a single
-// link or server. So this phase repairs only a core: a majority of the servers, and one link of each client agent to
-// one of them. All other faults stay, more are added, and the core must make progress (check_progress.go).
+// link or server. So this phase (Options.Liveness) repairs only a core: a majority of the servers, and one link of each
+// client agent to one of these servers. It has one datacenter.
+//
+// The other servers stay down or paused, cut links stay cut, and more links are cut. Low bandwidth, latency, packet
+// loss and blocked UDP remain, even inside the core. Three options add a hard case each:
+//
+//   - With StrandedLeader, the leader is outside a bare quorum and keeps one link into it. The quorum can then elect a
+//     leader only if the stranded leader steps down.
+//   - With StalledHeartbeats, Raft's urgent lane stalls again and again for longer than an election timeout. The leader
+//     stays only if heartbeats take the other lane too.
+//   - With StrandedReaders, client agents only read, and the server that was asked last loses all other servers.
+//
+// The core must meet these conditions, within the limits in check_progress.go:
+//
+//   - It elects a leader that reaches a quorum, and keeps that leader.
+//   - Writes, session renewals, and default, consistent and blocking reads succeed at each agent that has a path to the
+//     leader. The path may lead through one other server.
+//   - The serfHealth check of each such agent passes.
+//   - A follower is sent little more data than was written. On slow links without loss, no snapshot chunk is sent
+//     twice.
+//
+// On slow links, four writers keep large values in flight. If the only server on a slow link is the leader, three
+// writers pause. The leader's uplink stays busy, but its queue is short enough for a forwarded write to finish within
+// the client's timeout.
 
 // drainTime is how long clients need to end the work that they have begun.
 const drainTime = 30 * second
