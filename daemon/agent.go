@@ -73,7 +73,7 @@ type Agent struct {
 	// caTrouble is what the keeper has found when this server last led.
 	caTrouble atomic.Pointer[wire.CATrouble]
 	mesh      *follow.Follower
-	// central is what configuration entries say about local proxies; nil: that is not known yet.
+	// proxyConfigs is what the config entries say about local proxies. It is nil until that is known.
 	proxyConfigs atomic.Pointer[proxyConfigs]
 	// streams are those that tell proxies over gRPC what they have to know.
 	streams    atomic.Int64
