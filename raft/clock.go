@@ -2,10 +2,10 @@ package raft
 
 import "time"
 
-// ClockJumped tells that the driver's clock cannot have shown how much time has passed since the last input, for
-// example because the machine was suspended. A leader's lease starts again, with answers to messages that it sends from
-// now on. A follower's promise to its leader starts again too, because nobody knows how much of it is left. Leases rest
-// on clocks with a bounded drift (thesis section 6.4.1).
+// ClockJumped tells the node that an unknown amount of time has passed since the last input without the driver's clock
+// showing it, for example because the machine was suspended. Leases depend on clocks with a bounded drift (thesis
+// section 6.4.1). So a leader drops its lease, and gets a new lease only from responses to messages that it sends from
+// now on. A follower restarts the LeaseTimeout during which it neither votes nor campaigns.
 func (n *Node) ClockJumped(now time.Duration) {
 	n.advance(now)
 	if n.lead != nil {

@@ -15,59 +15,66 @@ import (
 // A zero value means the default: an ElectionTimeout of 600 ms, a LeaseTimeout of 300 ms and a HeartbeatInterval of
 // 75 ms. So for the paper's ElectionTimeout of 150 ms, shorten LeaseTimeout, too.
 type Config struct {
-	// ID is this server. Required.
+	// ID identifies this server. It is required.
 	ID ID
-	// ElectionTimeout is the shortest time without a leader after which a follower campaigns. Each time is drawn from [T,
-	// 2T), so that two followers seldom campaign at once (section 5.2). A leader that hears from no quorum for this long
-	// steps down, and gives up a transfer that takes longer.
+	// ElectionTimeout is the shortest time without a leader after which a follower campaigns. With T for this value,
+	// each actual timeout is drawn from [T, 2T), so that two followers seldom campaign at once (section 5.2). A leader
+	// steps down if it hears from no quorum for T, and aborts a leadership transfer that takes longer than T.
 	ElectionTimeout time.Duration
-	// ElectionSpread, if not 0, replaces that range by [T, T+ElectionSpread), as in figure 16. With None, every
-	// time is T.
+	// ElectionSpread, if not 0, makes the range of election timeouts [T, T+ElectionSpread), as in figure 16. With None,
+	// every timeout is exactly T.
 	ElectionSpread time.Duration
 	// HeartbeatInterval is the time between two heartbeats of an idle leader.
 	HeartbeatInterval time.Duration
-	// LeaseTimeout is the time after its leader's last word in which a follower neither campaigns nor votes, measured on
-	// its own clock. At most ElectionTimeout.
+	// LeaseTimeout is how long a follower neither campaigns nor votes after a message from its leader, measured on the
+	// follower's clock. It must be at most ElectionTimeout.
 	LeaseTimeout time.Duration
 	// MaxClockDriftPercent is how much faster one server's clock may run than another's. The leader's lease is that much
 	// shorter than LeaseTimeout. At most 90. None, or any negative value, means 0.
 	MaxClockDriftPercent int
-	// MaxAppendBytes and MaxAppendEntries bound one MsgAppend; it carries at least one entry.
+	// MaxAppendBytes and MaxAppendEntries limit the entries in one MsgAppend. An entry that is larger than
+	// MaxAppendBytes is sent alone.
 	MaxAppendBytes   int
 	MaxAppendEntries int
-	// MaxInflight is how many messages with entries or chunks may be on their way to one follower.
+	// MaxInflight is how many messages with entries or snapshot chunks may be in flight to one follower.
 	MaxInflight int
-	// MaxInflightBytes bounds the entries or chunks on their way to one follower; the last message may exceed it. Below
-	// that, the leader adapts to the link. It also bounds the chunks that a follower buffers. The default is 32 MiB.
+	// MaxInflightBytes limits the bytes of entries or snapshot chunks in flight to one follower; the last message may
+	// exceed it. Within that limit, the leader adapts its window to the link. MaxInflightBytes also limits the chunks
+	// that a follower buffers. The default is 32 MiB.
 	MaxInflightBytes int
 	// MaxUncommittedBytes bounds the entries that a leader accepts and has not committed yet.
 	MaxUncommittedBytes int
-	// CacheBytes is how much of the log stays in memory. Entries that are not yet committed, applied and on disk stay
-	// besides.
+	// CacheBytes is how much of the log stays in memory. Regardless of this limit, an entry stays in memory until it is
+	// committed, applied and on disk.
 	CacheBytes int
-	// SnapshotTimeout is how long a chunk may go unanswered before the leader probes whether it was lost.
+	// SnapshotTimeout is how long the leader waits for a snapshot chunk to be acknowledged before it probes whether the
+	// chunk was lost.
 	SnapshotTimeout time.Duration
-	// Without has the rules that are switched off, to study them. All servers of a cluster need the same: a leader's lease
-	// is not safe with followers that run without Leases.
+	// Without has the rules that are switched off, to study them. All servers of a cluster need the same value: a
+	// leader's lease is not safe with followers that run without Leases.
 	Without Rules
-	// Quorums says which voters elect and commit; nil: majorities. All servers need the same, also after a restart.
+	// Quorums says which sets of voters elect a leader and commit an entry. If it is nil, majorities do. All servers
+	// need the same Quorums, also after a restart.
 	Quorums Quorums
-	// FaultPoints makes rare paths common, in the simulator; nil in the product.
+	// FaultPoints lets a simulator force rare code paths. Leave it nil in production.
 	FaultPoints FaultPoints
 	// Observe, if set, is called after each input, for tests. See rafttest.Judge.
 	Observe func(Observation)
 }
 
-// None is the value 0 of ElectionSpread and MaxClockDriftPercent, where 0 means the default.
+// None sets Config.ElectionSpread or Config.MaxClockDriftPercent to zero. A literal 0 in these fields selects the
+// default.
 const None = -1
 
-// FaultPoints is a func(name string) bool. It tells whether the node takes the rare path with that name this time.
+// FaultPoints is a func(name string) bool. The node calls it at each rare code path that can be forced, with the path's
+// name, and takes the path if the result is true.
 type FaultPoints = faultpoint.Points
 
 // entryOverhead is what an entry counts for besides its data, wherever bytes are bounded.
 const entryOverhead = 48
 
-// WithDefaults replaces every zero value with the library's default. Concord's agent sets other times: see DESIGN.md.
+// WithDefaults replaces every zero value with the library's default. Concord's agent sets different timeouts: see
+// DESIGN.md.
 func (c Config) WithDefaults() Config {
 	setDefault(&c.ElectionTimeout, 600*time.Millisecond)
 	setDefault(&c.HeartbeatInterval, 75*time.Millisecond)

@@ -45,7 +45,7 @@ func (c Configuration) VoterIDs() (ids []ID) {
 }
 
 // Validate reports every problem of the configuration, joined. The empty configuration has no voter and is not valid. A
-// new server has it until a leader sends it another.
+// new server has the empty configuration until it receives a configuration from a leader.
 func (c Configuration) Validate() error {
 	var problems []error
 	for i, s := range c.Servers {
@@ -133,7 +133,8 @@ func (c Configuration) search(id ID) (int, bool) {
 
 // Bootstrap returns what the disks of every server of a new cluster must hold before its first start: term 1, and cfg
 // as the entry with index 1. The driver writes HardState and Entries durably and passes the result to New. Servers that
-// are bootstrapped with the same configuration get identical logs, so it does not matter how many of them are.
+// are bootstrapped with the same configuration get identical logs, so it does not matter how many of the servers are
+// bootstrapped.
 func Bootstrap(cfg Configuration) (InitialState, error) {
 	if err := cfg.Validate(); err != nil {
 		return InitialState{}, fmt.Errorf("bootstrap: %w", err)

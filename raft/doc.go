@@ -6,12 +6,12 @@
 //
 // DESIGN.md lists where the package departs from them, and why.
 //
-// To replicate a state machine, use package concord/replica, which does all that follows. This page is for who writes
-// a driver of their own.
+// To replicate a state machine, use package concord/replica, which does everything that this page describes. Read on if
+// you want to write your own driver.
 //
 // A [Node] is one server. It does no I/O, starts no goroutine and reads no clock. The program around it, its driver,
-// brings the disk, the network and the time. Times are monotonic durations since any origin, such as
-// time.Since(start). A Node is not safe for concurrent use.
+// provides the disk, the network and the time. "The core" in these comments is the Node, as opposed to its driver.
+// Times are monotonic durations since any origin, such as time.Since(start). A Node is not safe for concurrent use.
 //
 // # Starting
 //
@@ -19,7 +19,8 @@
 //
 //   - The first servers of a new cluster each write the result of [Bootstrap] to their disks, and start from it. Do
 //     that once. A server that is bootstrapped again has forgotten its votes, and could undo what was committed.
-//   - A server that restarts reads its [InitialState] from the disk. Package concord/store/raftlog/wal is such a disk.
+//   - A server that restarts reads its [InitialState] from the disk. Package concord/store/raftlog/wal implements such
+//     storage.
 //   - A server that joins starts with an empty InitialState. The leader adds it with [Node.ProposeChange]: first with
 //     [AddNonvoter], and with [AddVoter] once it has caught up. Package concord/raft/autopilot can decide when.
 //
@@ -40,7 +41,7 @@
 //			rd := node.Ready()
 //			send(rd.Messages)               // 1. at once
 //			write(rd.HardState, rd.Entries) // 2. with a sync
-//			send(rd.AfterPersist)           // 3. only now: they tell others what is on the disk
+//			send(rd.AfterPersist)           // 3. only now: they tell other servers what is on the disk
 //			node.Persisted(now(), rd.ID)
 //			for _, e := range rd.Committed { // 4. in this order
 //				apply(e) // if its type is EntryCommand
@@ -56,11 +57,12 @@
 //		}
 //	}
 //
-// Entries replace those on the disk from the first one's index on. After a failed write the server must stop. The
-// network may lose, repeat and reorder messages, but must not change them. Package concord/wire/raftwire encodes them.
-// On slow links, give those that are [Message.Urgent] a connection of their own.
+// Ready.Entries replace the entries on the disk, starting at the index of Entries[0]. After a failed write the server
+// must stop. The network may lose, duplicate and reorder messages, but must not change them. Package
+// concord/wire/raftwire encodes messages. On slow links, send the messages for which [Message.Urgent] is true over a
+// separate connection.
 //
-// This loop waits for its disk. A faster one gives steps 2 and 3 to another goroutine, which syncs all waiting Readys
+// This loop waits for its disk. A faster loop gives steps 2 and 3 to another goroutine, which syncs all waiting Readys
 // at once. Meanwhile the node goes on sending heartbeats.
 //
 // # Writes and reads
@@ -68,30 +70,38 @@
 // A command has succeeded when Ready.Committed has an entry with the index and the term that [Node.Propose] returned.
 // If the driver gives up before that index is committed, the outcome is unknown.
 //
-// Even a leader's state may be old, because it may have a successor. For a linearizable read call [Node.ReadIndex], on
-// any server. Wait for its answer in Ready.Reads, and read when the index in it is applied. An answer may arrive after
-// a restart, so count the IDs of reads from a random number.
+// Even a leader's state may be stale, because another leader may have been elected. For a linearizable read call
+// [Node.ReadIndex], on any server. Wait for the result in Ready.Reads, and read once its index is applied. The leader's
+// response may arrive after this server has restarted, so count the IDs of reads from a random number.
 //
 // # Snapshots
 //
-// A driver that deletes old entries calls [Node.Compacted]. From then on it must also answer Ready.ChunkReads and
-// Ready.ChunkWrite, which carry its state to followers that need deleted entries.
+// A driver that deletes old entries calls [Node.Compacted]. From then on it must also handle Ready.ChunkReads and
+// Ready.ChunkWrite, which transfer a snapshot of the state machine, chunk by chunk, to followers that need deleted
+// entries.
 //
-// Save the [SnapshotMeta] together with the state, and restart from both: Resume of package wal takes it. The log alone
-// does not say which of its entries the state already contains.
+// Save the [SnapshotMeta] together with the state, and restart from both: Resume of package wal takes the SnapshotMeta.
+// The log alone does not say which of its entries the state already contains.
+//
+// A server whose state machine is damaged, but whose log is intact, is called stateless. It still votes and
+// acknowledges entries, but applies no entries until it has installed a snapshot. See [Node.SetStateless].
 //
 // # Membership
 //
-// A voter that comes back with an empty disk has forgotten its votes, so it refuses all entries. The leader reports it
-// in Ready.Lost. It stays empty until the driver proposes [DemoteVoter], again and again until that is committed. Then
-// it catches up, and may get its vote back with [AddVoter]. An empty server catches up only while the leader has a
-// quorum, which must confirm that it is no voter. Until it has all that was committed then, it neither campaigns nor
-// votes for a log that lacks some of that. So the driver must store the whole [HardState], with its Admission.
+// A voter that comes back with an empty disk has forgotten its votes, so it refuses all entries. The leader reports
+// that server in Ready.Lost. The leader's driver must then propose [DemoteVoter], and retry until the demotion is
+// committed. Only then does the server catch up, after which [AddVoter] can make it a voter again.
 //
-// A leader sends nothing to a server that it has removed, not even that entry. So the server still takes itself for a
-// member. It cannot disturb the others, but the driver has to tell it to stop.
+// A server with an empty log accepts entries only after its admission: the leader, confirmed by a quorum, tells it that
+// it is not a voter. The server records the last entry that was committed at that moment in HardState.Admission. Until
+// its log reaches that entry the server does not campaign, and it votes for no candidate whose log is less up to date
+// than that entry. So the driver must store the whole [HardState], including Admission.
+//
+// A leader sends nothing to a server that it has removed, not even the entry that removes it. So the removed server
+// still considers itself a member. It cannot disrupt the cluster, but the driver has to tell it to stop.
 //
 // # Whole drivers
 //
-// The example here runs in memory, and that of concord/store/raftlog on disk. Package concord/replica is complete.
+// This package's example runs in memory, and the example of concord/store/raftlog uses a disk. Package concord/replica
+// is a complete driver.
 package raft

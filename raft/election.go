@@ -96,8 +96,8 @@ func (n *Node) released(m *Message) bool {
 }
 
 // LeaderConnectionLost is a hint: the leader's machine refuses connections, so its process seems to be gone. The server
-// then does not wait for its election timeout, but campaigns as soon as its promise to the leader allows. A wrong hint
-// costs an unnecessary pre-vote at most, never safety.
+// then does not wait for its election timeout, but campaigns as soon as Config.LeaseTimeout has passed since the
+// leader's last message. A wrong hint costs an unnecessary pre-vote at most, never safety.
 func (n *Node) LeaderConnectionLost(now time.Duration) {
 	n.advance(now)
 	if n.role == Follower && n.leader != "" && n.cfg.has(FastFailover) {

@@ -161,9 +161,11 @@ func (n *Node) tryInstall() {
 	n.out.chunkWrite = in.last
 }
 
-// ChunkWritten tells that the ChunkWrite of a Ready was done. With Done, the state machine is now the snapshot, applied
-// up to its index, and the log on disk is empty. While a ChunkWrite with Done is outstanding, no Ready has Entries or
-// Committed. HardState may change meanwhile, and must survive. With KeepsLog the log stays, and Entries go on.
+// ChunkWritten reports that the driver has carried out w, the ChunkWrite of a Ready, or has failed with err. If w.Done
+// is set and err is nil, the state machine is now the snapshot, applied up to the snapshot's index, and the log on disk
+// is empty. While a ChunkWrite with Done is outstanding, no Ready has Entries or Committed. HardState may change
+// meanwhile, and the installation must not lose it. If w.KeepsLog is set, the log is not emptied, and Readys continue
+// to have Entries.
 func (n *Node) ChunkWritten(now time.Duration, w ChunkWrite, err error) {
 	n.advance(now)
 	in, input := n.incoming, Input{}

@@ -169,9 +169,9 @@ func (n *Node) appendOwn(e Entry) uint64 {
 //
 // The command at index i succeeded when Ready.Committed has an entry with that index and this term. It failed for
 // certain, and may be proposed again, when Ready.Committed has that index with another term. Losing leadership
-// (Ready.RoleChange), or an index at or above Ready.DroppedFrom, decides neither: another leader may still commit the
-// command. A driver that does not wait must say that the outcome is unknown. The Node keeps data; do not change it
-// afterwards.
+// (Ready.RoleChange), or an index at or above Ready.DroppedFrom, shows neither success nor failure: another leader may
+// still commit the command. A driver that does not wait must say that the outcome is unknown. The Node keeps data; do
+// not change it afterwards.
 //
 // Errors: ErrNotLeader, ErrTransferring, ErrStateless, ErrTooMuchUncommitted.
 func (n *Node) Propose(now time.Duration, data ...[]byte) (firstIndex, term uint64, err error) {
@@ -336,8 +336,9 @@ func (n *Node) checkQuorum() {
 	n.becomeFollower(n.hs.Term, "")
 }
 
-// PeerUnreachable tells that messages to the given server are being lost. The leader stops pipelining to it until it
-// answers again, and then resends what it lacks. A driver need not report losses; the leader then finds them later.
+// PeerUnreachable reports that messages to the given server are being lost. The leader stops pipelining to that server
+// until it responds again, and then resends the entries that it lacks. The call is optional: without it, the leader
+// detects the loss later.
 func (n *Node) PeerUnreachable(now time.Duration, id ID) {
 	n.advance(now)
 	f := n.follower(id)

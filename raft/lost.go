@@ -11,8 +11,9 @@ import (
 // its votes and acknowledgements. If it still counted, it could undo commitments. Its empty log gives it away: a server
 // becomes a voter only with entries on its disk (ErrNotCaughtUp), or by forming a cluster (MayForm).
 
-// MayForm tells that this server has promised, durably, to be one of the first voters of a new cluster. Only then may a
-// server without entries vote and acknowledge.
+// MayForm tells the node whether this server has durably agreed to be one of the first voters of a new cluster. Only
+// then may a server with an empty log vote, and acknowledge entries as a voter. Otherwise it behaves like a server that
+// has lost its disk. A server that starts from the result of Bootstrap has a log, and does not need this call.
 func (n *Node) MayForm(now time.Duration, may bool) {
 	n.advance(now)
 	n.forming = may

@@ -2,9 +2,10 @@ package raft
 
 import "time"
 
-// ProposeChange appends a configuration that differs from the one in force by a single server, and takes effect at
-// once. So every majority of the old one overlaps every majority of the new one (thesis section 4.1). There is one
-// change at a time. Its outcome shows as for Propose.
+// ProposeChange appends a configuration that differs from the current configuration by a single server, so every
+// majority of the old configuration overlaps every majority of the new one (thesis section 4.1). The new configuration
+// takes effect at once, before it is committed. Only one change may be uncommitted at a time. The outcome shows in
+// Ready.Committed, as for Propose.
 //
 // Errors: ErrNotLeader, ErrTransferring, ErrNotReady, ErrChangePending, ErrConfigChanged, ErrNoChange,
 // ErrUnknownServer, ErrNoVoters, ErrBadChange, ErrNotCaughtUp, ErrQuorums.

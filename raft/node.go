@@ -54,10 +54,11 @@ type Node struct {
 // the result of Bootstrap. A server that is to join a cluster starts with an empty InitialState. New fails when cfg or
 // st is not valid.
 //
-// rand draws the election timeouts, so each server needs another seed. With nil the seed follows from cfg.ID.
+// rand draws the election timeouts, so each server needs a different seed. If rand is nil, the seed is derived from
+// cfg.ID.
 //
-// A sole voter campaigns at once, and its driver finds that in the first Ready. It waits for its election timeout only
-// if st does not show that the removal of the other voters is committed. No server campaigns before its log has reached
+// A sole voter campaigns at once, and the first Ready shows that. It waits for its election timeout only if st does not
+// show that the removal of the other voters is committed. No server campaigns before its log has reached
 // HardState.Admission.
 func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node, error) {
 	cfg = cfg.WithDefaults()
@@ -160,7 +161,7 @@ func (n *Node) Tick(now time.Duration) {
 	n.finish(Input{Ticked: true})
 }
 
-// Never is the deadline of a Node that waits for nothing.
+// Never is the result of NextDeadline when no timer is running.
 const Never = tick.Never
 
 // NextDeadline returns when Tick must be called at the latest, or Never.
@@ -175,18 +176,19 @@ func (n *Node) Term(index uint64) (term uint64, ok bool) { return n.log.term(ind
 // Unapplied returns the entries that were handed out to be written, and are not applied yet. They must not be changed.
 func (n *Node) Unapplied() []Entry { return n.log.slice(n.log.applied+1, n.log.written+1) }
 
-// Compacted tells that the driver deleted the log below firstIndex. The driver may do so up to the applied index, and
-// should keep the entries that followers will soon need (Status). A follower further behind gets a snapshot.
+// Compacted reports that the driver deleted the log below firstIndex. The driver may do so up to the applied index, and
+// should keep the entries that followers will soon need (see Status.Followers). A follower further behind gets a
+// snapshot.
 //
-// The saved state is then newer than the beginning of the log. At a restart, InitialState.Applied must be that of the
-// state, or the kept entries are applied again.
+// The saved state is then newer than the beginning of the log. At a restart, InitialState.Applied must be the applied
+// index of the saved state, or the kept entries are applied again.
 func (n *Node) Compacted(now time.Duration, firstIndex uint64) {
 	n.advance(now)
 	n.log.compacted(firstIndex)
 	n.finish(Input{})
 }
 
-// Applied tells that the state machine contains all committed entries up to index.
+// Applied reports that the state machine contains all committed entries up to index.
 func (n *Node) Applied(now time.Duration, index uint64) {
 	n.advance(now)
 	n.log.applied = max(n.log.applied, min(index, n.log.applying))
@@ -196,7 +198,7 @@ func (n *Node) Applied(now time.Duration, index uint64) {
 	n.finish(Input{})
 }
 
-// Persisted tells that the writes of all Readys up to id are on disk.
+// Persisted reports that the writes of all Readys up to id are on disk.
 func (n *Node) Persisted(now time.Duration, id uint64) {
 	n.advance(now)
 	stable, hs := n.out.persisted(id, n.log.stable, n.hs)

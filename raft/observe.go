@@ -2,19 +2,20 @@ package raft
 
 import "time"
 
-// Observation is a Node after one of its inputs, for Config.Observe. Package rafttest has a Judge that checks each one
-// against the specification. It and all that it points to are valid only during the call, and must not be changed.
+// Observation describes a Node after one of its inputs, for Config.Observe. Package rafttest has a Judge that checks
+// each Observation against the specification. An Observation and everything that it points to are valid only during the
+// call of Observe, and must not be changed.
 type Observation struct {
 	Input
 	Now    time.Duration
 	Status Status
-	// Node may be asked for the Term of an entry. It must get no input.
+	// Node may be asked for the Term of an entry. The observer must not call its input methods.
 	Node *Node
-	// LeaseUntil is the end of the leader's lease, which may be over.
+	// LeaseUntil is when the leader's lease expires. It may be in the past.
 	LeaseUntil time.Duration
-	// Installing is the snapshot that is replacing the log; nil: none.
+	// Installing is the snapshot that is replacing the log, or nil.
 	Installing *SnapshotMeta
-	// Forming is the argument of MayForm.
+	// Forming is the argument of the last call of MayForm.
 	Forming bool
 	// Pending has the Messages, AfterPersist and Reads that wait for the next call of Ready.
 	Pending Ready
@@ -22,7 +23,8 @@ type Observation struct {
 
 // Input has the arguments and results of a call that the Node's state does not show. Most calls set no field.
 type Input struct {
-	// Started is the state that New got. Config is that of New or Retime, with its defaults.
+	// Started is the InitialState that was passed to New. Config is the argument of New or Retime, with defaults
+	// applied.
 	Started *InitialState
 	Config  *Config
 	// Received is the argument of Step.
@@ -31,12 +33,12 @@ type Input struct {
 	Persisted uint64
 	// Taken is the result of Ready.
 	Taken *Ready
-	// ReadID is the argument of ReadIndex, and ByLease tells whether the lease will do for it.
+	// ReadID is the argument of ReadIndex, and ByLease tells whether that call allowed a lease read.
 	ReadID  *uint64
 	ByLease bool
 	// LeaseIndex is the result of a LeaseRead that has succeeded.
 	LeaseIndex uint64
-	// Stateless is the argument of SetStateless, and Own that of an InstallOwn that has succeeded.
+	// Stateless is the argument of SetStateless, and Own is the argument of an InstallOwn that has succeeded.
 	Stateless *bool
 	Own       *SnapshotMeta
 	// Written is the argument of a ChunkWritten without an error.

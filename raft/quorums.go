@@ -10,15 +10,16 @@ import (
 	"concord/raft/quorum"
 )
 
-// Quorums says which sets of voters may decide. voters are all voters of a configuration, at least one, and set has
-// some of them. Both ascend. The methods must depend on nothing else, and must not keep or change the slices.
+// Quorums says which sets of voters may decide. In both methods, voters has all voters of a configuration and is never
+// empty, and set is a subset of voters. Both slices are sorted in ascending order. The methods must depend on nothing
+// else, and must not keep or change the slices.
 //
 // CheckQuorums has the conditions for safety. New and ProposeChange refuse a configuration that breaks them.
 type Quorums interface {
 	// Elects tells whether the votes, or pre-votes, of the set elect a leader.
 	Elects(voters, set []ID) bool
-	// Commits tells whether an entry on the disks of the set is committed. Such a set meets every set that elects. So it
-	// also confirms a ReadIndex, grants a lease, and satisfies CheckQuorum.
+	// Commits tells whether an entry on the disks of the set is committed. Such a set intersects every set that elects.
+	// So it also confirms a ReadIndex, grants a lease, and satisfies CheckQuorum.
 	Commits(voters, set []ID) bool
 }
 
@@ -34,21 +35,21 @@ func (m Majority) Commits(voters, set []ID) bool { return m.Elects(voters, set) 
 // Flexible is the Quorums of Flexible Paxos: fewer voters commit, and more must elect. With {4, 2}, five servers commit
 // after the response of the nearest follower, but elect a leader only while four are up.
 //
-// A size of 0 means a majority, and one above the number of voters means all. The number of voters must stay below both
-// Election+Commit and 2*Election. As text it is "4/2", or "majority" for the zero value.
+// A size of 0 means a majority, and a size above the number of voters means all voters. The number of voters must stay
+// below both Election+Commit and 2*Election. As text it is "4/2", or "majority" for the zero value.
 type Flexible struct{ Election, Commit int }
 
-// Elects tells whether the set has Election voters.
+// Elects tells whether the set has at least f.Election voters.
 func (f Flexible) Elects(voters, set []ID) bool { return atLeast(f.Election, voters, set) }
 
-// Commits tells whether the set has Commit voters.
+// Commits tells whether the set has at least f.Commit voters.
 func (f Flexible) Commits(voters, set []ID) bool { return atLeast(f.Commit, voters, set) }
 
 func atLeast(size int, voters, set []ID) bool {
 	return len(set) >= min(cmp.Or(size, quorum.Size(len(voters))), len(voters))
 }
 
-// String returns what UnmarshalText reads.
+// String returns the sizes as in "4/2", or "majority". UnmarshalText parses that form.
 func (f Flexible) String() string {
 	if f == (Flexible{}) {
 		return "majority"
@@ -62,7 +63,7 @@ func (f Flexible) String() string {
 	return size(f.Election) + "/" + size(f.Commit)
 }
 
-// MarshalText returns the String.
+// MarshalText returns the same text as String.
 func (f Flexible) MarshalText() ([]byte, error) { return []byte(f.String()), nil }
 
 // UnmarshalText reads "majority", or the sizes as in "4/2".
@@ -102,13 +103,14 @@ func isMajority(q Quorums) bool {
 
 // CheckQuorums returns an error that wraps ErrQuorums unless q is safe for configurations that follow each other:
 //
-//   - Every set that elects meets every other one, so a term has one leader. Flexible Paxos does not need that, because
-//     each of its ballots has one owner.
-//   - It also meets every set that commits, so a leader has all committed entries.
-//   - Both hold between a configuration and the next, because servers use both during a change.
-//   - All voters together are a quorum, and a quorum stays one when it grows.
+//   - Any two sets that elect intersect, so a term has one leader. Flexible Paxos does not need that, because each of
+//     its ballots has one owner.
+//   - Every set that elects intersects every set that commits, so a leader has all committed entries.
+//   - These two conditions also hold between a configuration and the next, because both configurations are in use
+//     during a change.
+//   - All voters together are a quorum, and every superset of a quorum is a quorum.
 //
-// It skips configurations without voters, and takes majorities for safe.
+// CheckQuorums skips configurations without voters, and accepts majority quorums without checking them.
 func CheckQuorums(q Quorums, configurations ...Configuration) error {
 	if isMajority(q) {
 		return nil

@@ -34,10 +34,13 @@ type asking struct {
 // maxAsks is how often a follower sends a question, an election timeout apart, before its reads fail.
 const maxAsks = 5
 
-// ReadIndex asks for an index. A state machine that has applied it contains every write that was acknowledged before
-// the call. The answer, or an error, comes in Ready.Reads with the given id, which must be unique. A follower asks its
-// leader. If the lease will do, the leader may answer it by LeaseRead, without a round of heartbeats. The lease may be
-// left out, because programs of an earlier release do not know it; then it will not do.
+// ReadIndex requests the index for a linearizable read: a state machine that has applied that index contains every
+// write that was acknowledged before the call. The index, or an error, arrives in Ready.Reads with the given id, which
+// must be unique. A follower forwards the request to its leader.
+//
+// If lease is true, the leader may serve a follower's request from its lease, as LeaseRead does, without a round of
+// heartbeats. The parameter is variadic only so that programs written for an earlier release still compile. Omitting it
+// means false.
 func (n *Node) ReadIndex(now time.Duration, id uint64, lease ...bool) {
 	n.advance(now)
 	switch {
@@ -180,7 +183,7 @@ func (n *Node) failAskedReads(err error) {
 
 // LeaseRead returns an index as ReadIndex does, at once and without a message, if this leader holds a lease. A majority
 // has then promised to elect nobody else, and clock drift included, that promise still holds (thesis section 6.4.1). If
-// not ok, use ReadIndex.
+// ok is false, use ReadIndex.
 func (n *Node) LeaseRead(now time.Duration) (index uint64, ok bool) {
 	n.advance(now)
 	if index, ok = n.leaseRead(); ok && n.cfg.Observe != nil {
@@ -196,8 +199,9 @@ func (n *Node) leaseRead() (index uint64, ok bool) {
 	return n.log.committed, true
 }
 
-// Lease returns three things: until when LeaseRead will answer, whether this is the only voter, and the index that it
-// would answer with now. The index is 0 without a lease. Until then no other server commits anything.
+// Lease describes this leader's lease. until is the time up to which LeaseRead will succeed; before that time no other
+// server commits anything. sole tells whether this server is the only voter. index is what LeaseRead would return now.
+// Without a valid lease, all results are zero.
 func (n *Node) Lease(now time.Duration) (until time.Duration, sole bool, index uint64) {
 	n.advance(now)
 	if until, sole = n.lease(); n.now >= until {

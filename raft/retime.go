@@ -5,9 +5,9 @@ import "time"
 // Retime gives a running server the ElectionTimeout, ElectionSpread, HeartbeatInterval and LeaseTimeout of cfg, and
 // returns the ElectionTimeout that is then in force. After an error nothing has changed.
 //
-// Servers are retimed one after the other, and no follower's promise may be shorter than its leader's lease. So until
-// it restarts, a server leads with the shortest LeaseTimeout that it has had, and promises the longest. Its
-// ElectionTimeout is at least that promise.
+// Servers are retimed one after the other, and a follower must never refuse votes for a shorter time than its leader's
+// lease lasts. So until it restarts, a server uses the shortest LeaseTimeout that it has had when it leads, and the
+// longest when it follows. Its ElectionTimeout is at least that longest LeaseTimeout.
 func (n *Node) Retime(now time.Duration, cfg Config) (time.Duration, error) {
 	cfg.ID, cfg.Without = n.cfg.ID, n.cfg.Without
 	cfg = cfg.WithDefaults()

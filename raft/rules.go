@@ -8,7 +8,7 @@ import (
 )
 
 // Rules is a set of rules of the protocol that Config.Without switches off. As text it is their names, such as
-// "prevote+check-quorum", or "none". Every set without OwnTermCommit is safe.
+// "prevote+check-quorum", or "none". It is safe to switch off any set that does not contain OwnTermCommit.
 type Rules uint16
 
 const (
@@ -23,10 +23,11 @@ const (
 	// outside the configuration (thesis section 4.2.3).
 	Stickiness
 	// CandidateSync makes a candidate request votes only when its own vote is on disk. Without it the requests leave
-	// during the write. They still wait for entries that are not on disk, and the own vote counts only after the write.
+	// during the write. They still wait for entries that are not on disk, and the candidate's own vote counts only
+	// after the write.
 	CandidateSync
 	// TimerReset restarts the election timer of a server that learns of a higher term. In figure 2 only a granted vote
-	// and a message from the leader do.
+	// and a message from the leader restart it.
 	TimerReset
 	// FastFailover makes a follower campaign early after LeaderConnectionLost.
 	FastFailover
@@ -35,8 +36,8 @@ const (
 	FastBacktracking
 	// CommitNotice tells followers of a new commit index at once, not with the next entries or heartbeat.
 	CommitNotice
-	// OwnTermCommit lets a leader commit by counting replicas only entries of its own term (section 5.4.2). UNSAFE to
-	// switch off: committed entries are then lost, as in figure 8. The switch is for teaching.
+	// OwnTermCommit makes a leader count replicas only for entries of its own term when it commits (section 5.4.2).
+	// UNSAFE to switch off: committed entries are then lost, as in figure 8. The switch is for teaching.
 	OwnTermCommit
 
 	// Extensions are all rules that figure 2 of the paper does not have.
@@ -71,11 +72,11 @@ func (r Rules) Each() (each []Rules) {
 	return each
 }
 
-// String returns what ParseRules reads.
+// String returns the names of the rules, joined by "+", or "none". ParseRules parses that form.
 func (r Rules) String() string { return ruleSpelling.Format(r, "+", ruleset.Unknown) }
 
-// ParseRules reads names of rules, in any case, between commas, plus signs or spaces. It also knows "none",
-// "extensions", and the number of a set. Package swim accepts the same spellings.
+// ParseRules parses names of rules, in upper or lower case, separated by commas, plus signs or spaces. It also accepts
+// "none", "extensions", and the numeric value of a set. Package swim accepts the same syntax.
 func ParseRules(text string) (Rules, error) {
 	rules, err := ruleSpelling.Parse(text)
 	if err != nil {
@@ -84,14 +85,14 @@ func ParseRules(text string) (Rules, error) {
 	return rules, nil
 }
 
-// MarshalText returns the String.
+// MarshalText returns the same text as String.
 func (r Rules) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText is ParseRules.
+// UnmarshalText parses text as ParseRules does.
 func (r *Rules) UnmarshalText(text []byte) (err error) {
 	*r, err = ParseRules(string(text))
 	return err
 }
 
-// UnmarshalJSON is ParseRules for a string or a number.
+// UnmarshalJSON parses a JSON string or number as ParseRules does.
 func (r *Rules) UnmarshalJSON(data []byte) error { return ruleset.FromJSON(data, r.UnmarshalText) }

@@ -95,8 +95,9 @@ func (n *Node) retrySnapshot(f *follower) {
 	n.sendAsLeader(Message{Type: MsgSnapshot, To: f.id, Snapshot: &meta, Cursor: cursor, Next: cursor})
 }
 
-// ChunkRead answers a ChunkRead of a Ready. It brings the chunk of the snapshot meta at r.Cursor, the place of the next
-// one, and whether it was the last. After an error the transfer starts again, after a while.
+// ChunkRead delivers the result of r, a ChunkRead of a Ready. meta describes the snapshot, chunk is its data at
+// r.Cursor, next is the cursor of the following chunk, and done tells whether this chunk is the last. After an error
+// the leader waits for Config.SnapshotTimeout, and then restarts the transfer.
 func (n *Node) ChunkRead(now time.Duration, r ChunkRead, meta SnapshotMeta, chunk, next []byte, done bool, err error) {
 	n.advance(now)
 	f := n.follower(r.For)

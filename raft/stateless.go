@@ -12,9 +12,13 @@ import (
 // statelessTenure is for how many election timeouts a stateless server leads at most.
 const statelessTenure = 10
 
-// SetStateless with true stops handing out committed entries, and asks the leader for a snapshot that has at least
-// those handed out so far. A leader steps down. The installation of a snapshot ends that, and so does false, if the
-// state machine can go on where it stopped. A leader of concord.4 or earlier ignores the request.
+// SetStateless tells the node whether its state machine is unusable, for example because it is damaged. A stateless
+// node still votes and acknowledges entries, but returns no more entries in Ready.Committed. It asks the leader for a
+// snapshot that covers at least the committed entries that it has returned so far. A leader that becomes stateless
+// steps down. A leader of release concord.4 or earlier ignores the request for a snapshot.
+//
+// The node stops being stateless when a snapshot is installed. The driver may also call SetStateless with false, if the
+// state machine can continue where it stopped.
 func (n *Node) SetStateless(now time.Duration, stateless bool) {
 	n.advance(now)
 	if stateless && !n.stateless && n.role != Follower {
@@ -25,9 +29,11 @@ func (n *Node) SetStateless(now time.Duration, stateless bool) {
 	n.finish(Input{Stateless: observed(n, &stateless)})
 }
 
-// InstallOwn installs a committed state of this cluster that the driver has found by itself, as if the leader had sent
-// it in one chunk (ChunkWrite.Own). It tells whether that begins. The server must be stateless and have a log that
-// reaches back to the state, or be empty and admitted by the present leader. A leader steps down.
+// InstallOwn installs a snapshot that the driver has obtained by itself, as if the leader had sent it in one chunk (see
+// ChunkWrite.Own). The snapshot must be a committed state of this cluster. The result tells whether the installation
+// begins. That requires either a stateless server whose log reaches back to the snapshot, or a server with an empty log
+// that the current leader has admitted (see "Membership" in the package comment). A leader that begins an installation
+// steps down.
 func (n *Node) InstallOwn(now time.Duration, meta SnapshotMeta) bool {
 	n.advance(now)
 	admitted := n.log.last() == 0 && n.leader != "" && n.admission.leader == n.leader
@@ -46,8 +52,8 @@ func (n *Node) InstallOwn(now time.Duration, meta SnapshotMeta) bool {
 	return true
 }
 
-// LogMemory is the size of the entries in memory. A stateless server keeps all that it has not applied, so its driver
-// must bound them.
+// LogMemory returns the size in bytes of the entries in memory. A stateless server keeps every unapplied entry in
+// memory, so its driver must limit that size.
 func (n *Node) LogMemory() int { return n.log.bytes }
 
 // needsState tells whether this server needs a snapshot for its state machine, whatever its log has. An older snapshot

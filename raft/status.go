@@ -12,13 +12,13 @@ type Status struct {
 	ID     ID
 	Role   Role
 	Term   uint64
-	Leader ID // empty: unknown
+	Leader ID // empty if no leader is known
 
-	// VotedFor has this server's vote in Term; empty: it has not voted.
+	// VotedFor is the server that this server has voted for in Term, or empty if it has not voted.
 	VotedFor ID
 	// Votes are the voters that have granted the request of this candidate or pre-candidate, ordered by ID.
 	Votes []ID
-	// ElectionDeadline is when the election timeout ends, unless something restarts it; Never: it does not run.
+	// ElectionDeadline is when the election timer expires unless it is reset, or Never if the timer is not running.
 	ElectionDeadline time.Duration
 
 	// LastIndex and LastTerm are the end of the log, on disk or not; FirstIndex is the lowest
@@ -27,10 +27,10 @@ type Status struct {
 	// StableIndex is the highest index on this server's disk.
 	StableIndex, CommitIndex, AppliedIndex uint64
 
-	// CatchUpTo is the index of HardState.Admission while the log has begun and has not reached it; otherwise 0. Until
-	// then the server does not campaign, and Config may be long out of date.
+	// CatchUpTo is the index of HardState.Admission while the log is not empty and has not reached that position.
+	// Otherwise it is 0. While CatchUpTo is not 0, the server does not campaign, and Config may be long out of date.
 	CatchUpTo uint64
-	// Stateless tells that it applies no entries until it has a snapshot (Node.SetStateless).
+	// Stateless tells that the server applies no entries until it has a snapshot (Node.SetStateless).
 	Stateless bool
 
 	// Config is the configuration in force; it is committed when ConfigIndex is at
@@ -39,12 +39,11 @@ type Status struct {
 	ConfigIndex     uint64
 	ConfigCommitted bool
 
-	// LastContact is when the leader sent what this server last heard from it; at the leader it is the time of the last
-	// input. 0: never.
+	// LastContact is the result of Node.LastContact.
 	LastContact time.Duration
 	// Ready tells whether this leader has committed an entry of its term.
 	Ready bool
-	// TransferTo is the server leadership is being transferred to; empty: none.
+	// TransferTo is the target of the leadership transfer in progress, or empty if there is no transfer.
 	TransferTo ID
 	// Followers are the other servers, ordered by ID; at the leader only.
 	Followers []FollowerStatus
@@ -59,16 +58,17 @@ type FollowerStatus struct {
 	State       progress.State
 	Match, Next uint64
 	Inflight    int
-	// LastContact is when the leader last heard from it. 0: never.
+	// LastContact is when the leader last heard from the follower. Before the first response, it is when this leader
+	// began to track the follower.
 	LastContact time.Duration
-	// Snapshot is the index of the snapshot on its way to it; 0: none.
+	// Snapshot is the index of the snapshot that is being sent to the follower, or 0 if no snapshot is being sent.
 	Snapshot uint64
-	// Stateless is its Status.Stateless, as of its last response.
+	// Stateless is the follower's Status.Stateless, as of its last response.
 	Stateless bool
 }
 
-// LastContact is when the leader sent what this server last heard from it; at the leader it is the time of the last
-// input.
+// LastContact returns when the leader sent the latest message that this server has received from it, estimated on this
+// server's clock, or 0 if no such message has arrived. At the leader it returns the time of the last input.
 func (n *Node) LastContact() time.Duration {
 	if n.lead != nil {
 		return n.now
@@ -76,8 +76,9 @@ func (n *Node) LastContact() time.Duration {
 	return n.promise.news.last
 }
 
-// Fresh is the last time at which the applied state had everything that was committed, as far as this server can know;
-// 0: never. A leader that a majority does not answer any more may have a successor.
+// Fresh returns the latest time at which, as far as this server can know, its applied state contained every committed
+// entry. It returns 0 if there was no such time. So now minus Fresh bounds the staleness of a local read. Fresh stops
+// advancing at a leader that no longer gets responses from a majority, because another leader may have been elected.
 func (n *Node) Fresh() time.Duration {
 	if n.lead == nil || n.log.applied < n.log.committed {
 		return n.promise.news.fresh
@@ -94,7 +95,7 @@ func (n *Node) CommitIndex() uint64 { return n.log.committed }
 // Server returns a member of the configuration in force, and whether there is one with that ID.
 func (n *Node) Server(id ID) (Server, bool) { return n.config().Server(id) }
 
-// Status returns the server's present state. It allocates, so hot paths do not call it.
+// Status returns the server's present state. It allocates, so avoid it on hot paths.
 func (n *Node) Status() Status {
 	cur := n.configs.current()
 	s := Status{

@@ -2,9 +2,10 @@ package raft
 
 import "time"
 
-// TransferLeadership hands leadership to the given voter, or to the best one when to is empty (thesis section 3.10).
-// Until the transfer is over, the leader accepts no proposals and answers no reads from the lease. If it succeeds, this
-// server loses leadership. If it takes longer than an election timeout, the leader gives it up and goes on.
+// TransferLeadership hands leadership to the given voter, or, if to is empty, to the most up-to-date voter, preferably
+// a responsive voter that has a state machine (thesis section 3.10). Until the transfer is over, the leader accepts no
+// proposals and answers no reads from the lease. If the transfer succeeds, this server loses leadership. If it takes
+// longer than an election timeout, the leader aborts it and continues to lead.
 //
 // Errors: ErrNotLeader, ErrTransferring, ErrNotVoter, ErrStateless, ErrUnknownServer (there is no other voter).
 func (n *Node) TransferLeadership(now time.Duration, to ID) error {

@@ -32,10 +32,12 @@ type Entry struct {
 // log).
 type HardState struct {
 	Term     uint64
-	VotedFor ID // empty: nobody in this term
-	// Admission is how far a log must reach to get this server's help in an election: the last entry that was committed
-	// when it was admitted with an empty log, or an InitialState.Lost. It must be on disk no later than the Entries of the
-	// same Ready. A driver that does not keep it lets a server that has lost its log vote with a part of it.
+	VotedFor ID // empty if the server has not voted in Term
+	// Admission keeps a server that has lost entries from electing a leader that lacks them. The server votes only for
+	// a candidate whose log is at least as up to date as this position, and campaigns only if its own log is. Admission
+	// is either the last entry that was committed when the leader admitted this server with an empty log, or the value
+	// of InitialState.Lost. It must be on disk no later than the Entries of the same Ready. If a driver does not store
+	// it, a server that has lost its log may vote when it has recovered only a part of that log.
 	Admission Position
 }
 
@@ -67,8 +69,9 @@ type Server struct {
 // Configuration is the membership of the cluster, ordered by ID.
 type Configuration struct {
 	Servers []Server
-	// Cluster is the cluster's name, which no other one has. NameCluster gives it once, and it never changes; empty: not
-	// yet. A name that begins with a slash is incomplete, and NameCluster replaces it.
+	// Cluster is the cluster's unique name, or empty if the cluster has no name yet. A NameCluster change sets it once,
+	// and it never changes afterwards. The exception is a name that begins with a slash: it is incomplete, and
+	// NameCluster replaces it.
 	Cluster string
 }
 
@@ -80,9 +83,9 @@ const (
 	AddNonvoter ChangeType = iota + 1
 	// AddVoter adds a voter, promotes a nonvoter, or updates an address.
 	AddVoter
-	// DemoteVoter takes a server's vote and keeps it as a nonvoter.
+	// DemoteVoter turns a voter into a nonvoter.
 	DemoteVoter
-	// RemoveServer takes a server out.
+	// RemoveServer removes a server from the configuration.
 	RemoveServer
 	// NameCluster gives the cluster its name, once.
 	NameCluster
@@ -92,10 +95,10 @@ const (
 type Change struct {
 	Type   ChangeType
 	Server Server // for DemoteVoter and RemoveServer only the ID counts
-	// Cluster is for NameCluster.
+	// Cluster is the name that a NameCluster change sets.
 	Cluster string
-	// PrevIndex, if not 0, is the index of the configuration that the change was decided on. If another one came since,
-	// the change is refused.
+	// PrevIndex, if not 0, is the index of the configuration that the change was decided on. If a newer configuration
+	// exists, ProposeChange fails with ErrConfigChanged.
 	PrevIndex uint64
 }
 
@@ -135,143 +138,159 @@ const (
 	MsgReadIndexReply
 )
 
-// Message is what servers send one another. It is one flat struct, and each type uses the fields named beside it.
+// Message is what servers send one another. It is one flat struct, and the comments of the fields say which message
+// types use them.
 type Message struct {
 	Type     MessageType
 	From, To ID
-	// Term is the sender's. In a MsgPreVote, and in a MsgPreVoteReply that grants it, Term is the one that the
-	// pre-candidate would campaign in.
+	// Term is the sender's term. In a MsgPreVote, and in a MsgPreVoteReply that grants it, Term is the term in which
+	// the pre-candidate would campaign.
 	Term uint64
 
-	// MsgPreVote, MsgVote: the candidate's last entry (section 5.4.1). A MsgAppend without entries has a LastIndex if
-	// it probes whether the entries up to there have arrived. A rejection has one if its sender knows that it lacks them.
+	// In MsgPreVote and MsgVote, LastIndex and LastTerm identify the candidate's last entry (section 5.4.1). A
+	// MsgAppend without entries sets LastIndex to probe whether the entries up to that index have arrived. In a
+	// rejected MsgAppendReply, LastIndex is the sender's Status.CatchUpTo: the follower knows that it lacks entries up
+	// to that index.
 	LastIndex, LastTerm uint64
-	// Transfer, of MsgVote: the leader asked for this election, so leases do not delay it. Of MsgAppend and MsgSnapshot:
-	// the leader is handing over, and asks for no lease.
+	// In MsgVote, Transfer means that the leader asked for this election, so leases do not delay it. In MsgAppend and
+	// MsgSnapshot, it means that the leader is transferring leadership, and asks for no lease.
 	Transfer bool
 
-	// MsgAppend: the entry before Entries, and the leader's commit index. A
-	// MsgAppendReply echoes PrevIndex.
+	// In MsgAppend, PrevIndex and PrevTerm identify the entry before Entries, and Commit is the leader's commit index.
+	// A MsgAppendReply echoes PrevIndex.
 	PrevIndex, PrevTerm uint64
 	Entries             []Entry
 	Commit              uint64
-	// SentAt is the leader's monotonic time at sending. Of MsgAppend, MsgSnapshot and their replies: the follower echoes
-	// it unchanged, and the leader counts its lease from it. Of MsgTimeoutNow, and of the MsgVote with Transfer that it
-	// causes: when the leader gave up its lease. So a follower recognizes a request that is older than a later lease.
+	// SentAt is the leader's monotonic time at sending. The follower echoes the SentAt of a MsgAppend or MsgSnapshot
+	// unchanged in its reply, and the leader measures its lease from that time. In MsgTimeoutNow, and in the MsgVote
+	// with Transfer that it causes, SentAt is when the leader gave up its lease. So a follower can recognize a delayed
+	// request that is older than a later lease.
 	SentAt time.Duration
-	Round  uint64 // read round, echoed (thesis section 6.4)
-	// Clock, of MsgAppendReply, is the follower's own monotonic time. The leader's next MsgAppend echoes it, so the
-	// follower knows that this one is younger, however long it has waited on its way.
+	Round  uint64 // the leader's round of heartbeats for ReadIndex; replies echo it (thesis section 6.4)
+	// In MsgAppendReply, Clock is the follower's own monotonic time. The leader's next MsgAppend echoes it. So the
+	// follower knows that this MsgAppend was sent after that time, however long it was delayed in transit.
 	Clock time.Duration
-	// Sure, of MsgAppend: what was committed before this time of the leader has an index of at most Commit. 0: the leader
-	// cannot tell, or Commit is not all that it knows of.
+	// In MsgAppend, Sure is a time on the leader's clock: every entry that was committed before that time has an index
+	// of at most Commit. Followers compute Node.Fresh from it. Sure is 0 if the leader knows no such time, or if Commit
+	// is lower than the leader's commit index.
 	Sure time.Duration
 
-	// Cluster is for the driver, which may name the sender's cluster and drop messages of others. Raft ignores it.
+	// Cluster is for the driver, which may set it to the name of the sender's cluster, and drop messages from other
+	// clusters. The Node ignores it.
 	Cluster string
-	// ToAddress is for the driver too. If it sends a request to another address than the configuration has for the
-	// receiver, it may name the configured one here. The receiver's driver can then tell whether it is meant (see Lost).
+	// ToAddress is for the driver too. If the driver sends a request to an address other than the receiver's address in
+	// the configuration, it may put the configured address here. The receiver's driver can then tell whether the
+	// request is meant for its own machine (see Lost).
 	ToAddress string
-	// Level is for the driver too, which may tell the newest format of entries that its sender can apply.
+	// Level is for the driver too, which may set it to the newest format of entries that the sender can apply.
 	Level uint8
 
-	// Replies.
+	// In a reply, Reject means that the request was refused.
 	Reject bool
 	Match  uint64 // MsgAppendReply: highest index where the log on disk matches the leader's
-	// HintIndex and HintTerm, of a rejected MsgAppendReply: where to look next (end of section 5.3). Of an accepted one:
-	// HintIndex is the last index received, on disk or not. Of a MsgSnapshotReply: HintIndex is how many bytes of chunks
-	// the follower buffers; earlier releases buffer none.
+	// In a rejected MsgAppendReply, HintIndex and HintTerm identify the last entry at which the two logs may still
+	// match (end of section 5.3). In an accepted MsgAppendReply, HintIndex is the last index that the follower has
+	// received, on disk or not. In a MsgSnapshotReply, HintIndex is how many bytes of chunks the follower can buffer;
+	// earlier releases buffer no chunks.
 	HintIndex, HintTerm uint64
 
-	// Voter, of MsgAppend, MsgSnapshot and MsgReadIndexReply: servers may count on the receiver. Lost, of a rejected
-	// MsgAppendReply: the receiver has lost what it had on disk, and the leader must not count on it. A driver sets Lost
-	// on a request that it receives if that is meant for another machine with the same ID. The server then responds as
-	// if it had no log.
+	// In MsgAppend, MsgSnapshot and MsgReadIndexReply, Voter means that the receiver may count towards a quorum: it is
+	// a voter, or its demotion is not committed yet.
+	//
+	// In a rejected MsgAppendReply, Lost means that the follower has lost what it had on disk, so the leader must not
+	// count it towards a quorum. A driver also sets Lost on a received request that was meant for another machine with
+	// the same ID. The Node then responds as if it had no log.
 	Voter, Lost bool
-	// Stateless, of MsgAppend and MsgAppendReply: the sender applies no entries (Node.SetStateless). Such a reply asks
-	// for a snapshot with at least the entries up to Index.
+	// In MsgAppend and MsgAppendReply, Stateless means that the sender applies no entries (Node.SetStateless). Such a
+	// reply asks for a snapshot with at least the entries up to Index.
 	Stateless bool
 
-	// MsgSnapshot, MsgSnapshotReply.
+	// The following fields are for MsgSnapshot and MsgSnapshotReply.
 	Snapshot *SnapshotMeta
 	Cursor   []byte // where the chunk begins; opaque to the core, empty at the start
 	Chunk    []byte
 	Next     []byte // where the next chunk begins
-	Done     bool   // MsgSnapshot: last chunk. Reply: installed
+	Done     bool   // in MsgSnapshot, this chunk is the last; in the reply, the snapshot is installed
 
-	// MsgReadIndex, MsgReadIndexReply.
+	// The following fields are for MsgReadIndex and MsgReadIndexReply.
 	ReadID uint64
 	Index  uint64
 	Lease  bool // MsgReadIndex: the leader may answer from its lease (thesis section 6.4.1)
 }
 
-// ReadState answers a ReadIndex request.
+// ReadState is the result of a call of Node.ReadIndex.
 type ReadState struct {
 	ID    uint64
-	Index uint64 // serve once this index is applied
-	Err   error  // ErrNotLeader, ErrNoLeader or ErrReadTimeout: ask again, or elsewhere
+	Index uint64 // serve the read once this index is applied
+	Err   error  // ErrNotLeader, ErrNoLeader or ErrReadTimeout: retry, here or at another server
 }
 
-// LogRead asks the driver for entries that the core no longer has in memory. The driver answers with Node.LogRead:
-// entries from Lo on, at most up to Hi and MaxBytes, and at least one.
+// LogRead asks the driver for entries that the core no longer has in memory. The driver passes the result to
+// Node.LogRead: consecutive entries from index Lo up to at most index Hi, inclusive. The entries should total at most
+// MaxBytes, but there must be at least one entry.
 type LogRead struct {
-	For      ID // the follower they are for
+	For      ID // the follower that needs the entries
 	Lo, Hi   uint64
 	MaxBytes int
 }
 
 // ChunkRead asks the leader's driver for a chunk of the newest snapshot that it can give. The driver answers with
-// Node.ChunkRead. An empty Cursor begins a new snapshot; otherwise Meta names the one being sent.
+// Node.ChunkRead. An empty Cursor begins a new snapshot; otherwise Meta identifies the snapshot being sent.
 type ChunkRead struct {
 	For    ID
-	Meta   SnapshotMeta // zero: begin with the newest applied state
+	Meta   SnapshotMeta // if zero, begin a snapshot of the newest applied state
 	Cursor []byte
 }
 
 // ChunkWrite asks a follower's driver to add a chunk to the snapshot being received. With Done the driver also installs
-// the snapshot: it replaces the state atomically, and empties the log, which then begins behind Meta.Index. The driver
+// the snapshot: it replaces the state atomically, and empties the log, which then begins after Meta.Index. The driver
 // answers with Node.ChunkWritten.
 type ChunkWrite struct {
 	Meta   SnapshotMeta
 	Leader uint64 // term of the leader that sends it
-	Cursor []byte // empty: delete the chunks received so far
+	Cursor []byte // where Chunk begins; if empty, first delete the chunks received so far
 	Chunk  []byte
 	Next   []byte
 	Done   bool
-	// KeepsLog, with Done: the log has the snapshot's last entry, and stays as it is. Only a stateless server gets that.
+	// KeepsLog, which is set only with Done, means that the log already has the snapshot's last entry, and the driver
+	// must not empty it. Only a stateless server gets such a ChunkWrite.
 	KeepsLog bool
-	// Own, with Done: there is no chunk, because the snapshot is that of Node.InstallOwn.
+	// Own, which is set only with Done, means that there is no chunk, because the snapshot is the one that the driver
+	// passed to Node.InstallOwn.
 	Own bool
 }
 
 // Ready is everything that the core wants done since the last call of Node.Ready.
 //
-// The driver sends Messages at once. It writes HardState and Entries durably, in the order of the Readys. The first
-// entry's index says from where on older entries are overwritten. Then the driver sends AfterPersist and calls
-// Node.Persisted(ID). A Ready may have AfterPersist and nothing to write; it waits for the writes before it.
+// The driver sends Messages at once. It writes HardState and Entries durably, in the order of the Readys. Entries
+// overwrite the log on disk, starting at the index of the first entry. Then the driver sends AfterPersist and calls
+// Node.Persisted(ID). A Ready may have AfterPersist and nothing to write. These messages still wait for the writes of
+// all earlier Readys.
 type Ready struct {
 	ID           uint64 // counts up from 1
 	HardState    *HardState
 	Entries      []Entry
 	Messages     []Message
 	AfterPersist []Message
-	Committed    []Entry // to be applied in this order; answered by Node.Applied
+	Committed    []Entry // to be applied in this order; then call Node.Applied
 	Reads        []ReadState
 	LogReads     []LogRead
 	ChunkReads   []ChunkRead
 	ChunkWrite   *ChunkWrite
-	// RoleChange is set when role, term or leader changed, for logs and reactions.
+	// RoleChange is not nil if the role, the term or the leader has changed, so that the driver can log that or react
+	// to it.
 	RoleChange *RoleChange
 	// Lost are followers that do not have on disk what they had acknowledged, or voters that have nothing at all. The
-	// driver should make such a voter a nonvoter. It may become a voter again once it has caught up. A follower
-	// that knows what it has lost (InitialState.Lost) is not among them.
+	// driver should make such a voter a nonvoter. It may become a voter again once it has caught up. A follower that
+	// knows what it has lost (InitialState.Lost) is not listed.
 	Lost []ID
-	// Contradicted is a leader whose log contradicts entries that are committed here, and which is therefore of another
-	// cluster; empty: none. The core neither follows it nor responds to it. With its present data, this server cannot be
-	// part of that cluster.
+	// Contradicted, if not empty, is a leader whose log contradicts entries that this server has committed, and which
+	// therefore belongs to another cluster. The Node neither follows that leader nor responds to it. With its present
+	// data, this server cannot be part of that cluster.
 	Contradicted ID
-	// Dropped tells which of this server's own proposals were overwritten, or may have been lost. They are all those with
-	// an index of at least DroppedFrom and a term below the current one, when that is not 0.
+	// DroppedFrom, if not 0, tells which of this server's own proposals were overwritten, or may have been lost: all
+	// proposals with an index of at least DroppedFrom and a term below the current term. Their outcome is unknown (see
+	// Node.Propose).
 	DroppedFrom uint64
 }
 
@@ -279,7 +298,7 @@ type Ready struct {
 type RoleChange struct {
 	Role   Role
 	Term   uint64
-	Leader ID // empty: unknown
+	Leader ID // empty if no leader is known
 }
 
 // MustPersist tells whether the Ready has something to write.
@@ -298,21 +317,22 @@ type InitialState struct {
 	// Config is the configuration in force at Applied, with its index.
 	Config      Configuration
 	ConfigIndex uint64
-	// Entries are all entries on disk behind Applied, without gaps.
+	// Entries are all entries on disk after Applied, without gaps.
 	Entries []Entry
-	// Committed, which may be 0, is an index that was committed while this disk durably had its entry. The first Ready
-	// hands out the entries up to it, without a leader.
+	// Committed is an index that was known to be committed while its entry was durably on this disk, or 0. The first
+	// Ready returns the entries up to that index in Ready.Committed, without waiting for a leader.
 	Committed uint64
-	// Lost is where the log ended before damage took its last entries; zero: none are lost. It becomes the server's
-	// HardState.Admission, unless the cluster has no other server. The term and the vote must not be lost. If no entry is
-	// left, the server has lost its disk, and its driver must not call MayForm.
+	// Lost is the position at which the log ended before damage destroyed its last entries, or zero if no entries are
+	// lost. It becomes the server's HardState.Admission, unless the cluster has no other server. The term and the vote
+	// must have survived the damage. If no entry is left, the server counts as having lost its disk, and its driver
+	// must not call MayForm.
 	Lost Position
 	// FirstIndex is the lowest index on disk (LastIndex+1 when the log is empty).
 	FirstIndex uint64
 	// Receiving is the snapshot that was being received, if the driver still has its first chunks.
 	Receiving Receiving
-	// Stateless tells that the state machine is lost, and the log is not (see Node.SetStateless). Applied and its term
-	// and configuration are then those of Snapshot.
+	// Stateless tells that the state machine is lost, but the log is intact (see Node.SetStateless). Applied,
+	// AppliedTerm, Config and ConfigIndex must then have the values in Snapshot.
 	Stateless bool
 }
 
@@ -320,5 +340,5 @@ type InitialState struct {
 type Receiving struct {
 	Index, Term uint64 // of the snapshot
 	Leader      uint64 // term of the leader that sends it
-	Next        []byte // where the next chunk begins; empty: there is none
+	Next        []byte // where the next chunk begins; empty if no snapshot is partly received
 }

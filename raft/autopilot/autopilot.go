@@ -16,24 +16,25 @@ type Input struct {
 	ConfigIndex uint64
 	// LastTerm and LastIndex are the end of the leader's log.
 	LastTerm, LastIndex uint64
-	// Facts of the servers; none for a server means that gossip never saw it.
+	// Facts describe the servers. A server without an element here counts as never seen by gossip.
 	Facts []Facts
-	// Replaced is how many of the dead voters have a successor that was promoted in their place. So many are removed
-	// without waiting for ServerStabilizationTime, because the cluster tolerates fewer failures while they stay.
+	// Replaced is how many of the dead voters have a successor that was promoted in their place. That many dead voters
+	// are removed without waiting for ServerStabilizationTime, because the cluster tolerates fewer failures while they
+	// stay.
 	Replaced int
-	// BrokenLinks are the pairs of followers of which one cannot reach the other.
+	// BrokenLinks are the pairs of followers in which one follower cannot reach the other.
 	BrokenLinks [][2]raft.ID
 }
 
 // Decision is a membership change for the leader to propose.
 type Decision struct {
 	Change raft.Change
-	// Reason is for the log.
+	// Reason explains the decision, for a log line.
 	Reason string
 }
 
-// Autopilot remembers since when each server has been healthy or dead. Each leader begins with a new one, because it
-// does not know what the leader before it saw.
+// Autopilot remembers since when each server has been healthy or dead. Each leader begins with a new Autopilot, because
+// it does not know what the leader before it saw.
 type Autopilot struct {
 	servers map[raft.ID]*server
 	health  Health
@@ -67,8 +68,8 @@ func (a *Autopilot) Look(now time.Duration, cfg Config, in Input) Health {
 // Health returns the report of the last Look or Step.
 func (a *Autopilot) Health() Health { return a.health }
 
-// Step takes in the input at the time now, and decides on one change at most. Whether a second one is safe depends on
-// the outcome of the first. Call it every few seconds.
+// Step takes in the input at the time now, and decides on one change at most. Whether a second change is safe depends
+// on the outcome of the first. Call it every few seconds.
 //
 // It first removes voters that were replaced, and dead nonvoters. Then it promotes stable nonvoters, and then it
 // removes other dead voters.
@@ -238,10 +239,10 @@ func (a *Autopilot) dispensable(cfg Config, in *Input) []raft.Server {
 	return slices.DeleteFunc(dead, func(m raft.Server) bool { return m.ID == in.Leader })
 }
 
-// MayRemoveVoter tells whether autopilot may remove one of so many voters, of which some are dead. Fewer than half must
-// be dead, and at least MinQuorum must be left. If half or more seem dead, the network may have failed instead, and a
-// removal would let this side alone form a quorum. Nonvoters do not count: a successor replaces a dead voter only once
-// it has a vote itself.
+// MayRemoveVoter tells whether autopilot may remove one voter, given the number of voters and how many of them are
+// dead. CleanupDeadServers must be set, fewer than half of the voters may be dead, and at least MinQuorum voters must
+// remain. If half or more seem dead, the network may be partitioned instead, and a removal would let this side form a
+// quorum alone. Nonvoters do not count: a new server replaces a dead voter only once it is a voter itself.
 func (c Config) MayRemoveVoter(voters, dead int) bool {
 	return c.CleanupDeadServers && 2*dead < voters && uint(voters) > c.MinQuorum
 }

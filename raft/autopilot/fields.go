@@ -2,10 +2,11 @@ package autopilot
 
 import "concord/internal/field"
 
-// Coder reads and writes the formats of Concord's servers. Other programs need neither it nor the methods Fields.
+// Coder encodes and decodes the binary formats of Concord's servers. Other programs need neither Coder nor the Fields
+// methods.
 type Coder = field.Coder
 
-// Fields describes a Config.
+// Fields encodes or decodes the fields of c with f.
 func (c *Config) Fields(f *Coder) {
 	f.Bool(&c.CleanupDeadServers)
 	f.Int64((*int64)(&c.LastContactThreshold))
@@ -14,14 +15,14 @@ func (c *Config) Fields(f *Coder) {
 	f.Int64((*int64)(&c.ServerStabilizationTime))
 }
 
-// Fields describes a Health.
+// Fields encodes or decodes the fields of h with c.
 func (h *Health) Fields(c *Coder) {
 	c.Bool(&h.Healthy)
 	c.Int(&h.FailureTolerance)
 	field.List(c, &h.Servers, field.Value)
 }
 
-// Fields describes a ServerHealth.
+// Fields encodes or decodes the fields of s with c.
 func (s *ServerHealth) Fields(c *Coder) {
 	c.String(&s.ID)
 	c.String(&s.Name)

@@ -9,7 +9,8 @@ type Trouble string
 const (
 	// NoTrouble is the usual case.
 	NoTrouble Trouble = ""
-	// Lagging does not delay a promotion, because under load all followers may lag.
+	// Lagging means that the server's state machine is behind. It does not delay a promotion, because under load all
+	// followers may lag.
 	Lagging Trouble = "its state is behind"
 	// DiskStuck is reported by the server itself.
 	DiskStuck Trouble = "its disk does not complete writes in time"
@@ -19,7 +20,7 @@ const (
 	LogStuck Trouble = "it acknowledges no new entries"
 )
 
-// IsStuck tells whether the server makes no progress. It then should neither get a vote nor lead.
+// IsStuck tells whether the server makes no progress. Such a server should neither become a voter nor lead.
 func (t Trouble) IsStuck() bool { return t != NoTrouble && t != Lagging }
 
 // discountCutOff makes servers unhealthy until all healthy voters reach each other, so that any quorum of them can

@@ -15,7 +15,7 @@ type Config struct {
 	LastContactThreshold time.Duration
 	// MaxTrailingLogs is by how many entries a healthy server may trail the leader.
 	MaxTrailingLogs uint64
-	// MinQuorum is the least number of voters that removing dead servers may leave; 0: no bound.
+	// MinQuorum is the least number of voters that removing dead servers may leave. 0 means no minimum.
 	MinQuorum uint
 	// ServerStabilizationTime is how long a server must have been healthy before it is promoted.
 	ServerStabilizationTime time.Duration
@@ -35,13 +35,13 @@ func DefaultConfig() Config {
 type Liveness uint8
 
 const (
-	// Unknown: gossip never saw the server.
+	// Unknown means that gossip has never seen the server.
 	Unknown Liveness = iota
-	// Alive: it answers.
+	// Alive means that the server responds to gossip.
 	Alive
-	// Failed: it stopped answering.
+	// Failed means that the server has stopped responding.
 	Failed
-	// Left: it said goodbye.
+	// Left means that the server has left the gossip pool.
 	Left
 )
 
@@ -65,28 +65,30 @@ type Facts struct {
 	ID string
 	// Name and Version are for the report only.
 	Name, Version string
-	// Address is where gossip sees the server; empty: only the configuration has one.
+	// Address is the server's address according to gossip. If it is empty, the address in the Raft configuration is
+	// reported.
 	Address  string
 	Liveness Liveness
-	// LastContact is the time since the server heard from the leader, by its own account; negative: it never did. The
-	// leader's own value does not count.
+	// LastContact is the time since the server heard from the leader, as the server reports it. It is negative if the
+	// server has never heard from the leader. The value is ignored for the leader itself.
 	LastContact time.Duration
-	// Away tells that the server has not answered since the leader began, or since its connection broke. It may be
-	// restarting.
+	// Away tells that the server has not responded since this leader was elected, or since its connection broke. It may
+	// be restarting.
 	Away bool
 	// Answers tells that the server answers the leader now. Then it is not dead, whatever gossip says.
 	Answers bool
-	// LastTerm and LastIndex are the end of its log, by its own account.
+	// LastTerm and LastIndex identify the last entry of the server's log, as the server reports it.
 	LastTerm, LastIndex uint64
-	// Trouble is what heartbeats do not show. The leader's own counts too.
+	// Trouble is a problem that heartbeats do not show. It makes the leader unhealthy too, if the leader has it.
 	Trouble Trouble
-	// StaysNonvoter tells that the server must not be promoted, however healthy it is. A voter keeps its vote.
+	// StaysNonvoter tells that the server must not be promoted, however healthy it is. It does not demote a server that
+	// is a voter already.
 	StaysNonvoter bool
 }
 
-// Health is the answer of /v1/operator/autopilot/health.
+// Health is the response of /v1/operator/autopilot/health.
 type Health struct {
-	// Healthy tells whether all servers are.
+	// Healthy tells whether all servers are healthy.
 	Healthy bool
 	// FailureTolerance is how many more healthy voters may fail before the quorum is lost.
 	FailureTolerance int
@@ -99,11 +101,12 @@ type ServerHealth struct {
 	ID, Name, Address, Version string
 	SerfStatus                 string
 	Leader, Voter, Healthy     bool
-	// LastContact is the time since it heard from the leader; negative: never.
+	// LastContact is the time since the server heard from the leader. It is negative if the server has never heard from
+	// the leader.
 	LastContact         time.Duration
 	LastTerm, LastIndex uint64
 	// StableSince is when Healthy last changed, in the caller's monotonic time.
 	StableSince time.Duration
-	// Reason says why it is unhealthy, if the other fields do not show that.
+	// Reason says why the server is unhealthy, if the other fields do not show that.
 	Reason string
 }

@@ -1,5 +1,5 @@
 // Package progress is a leader's knowledge of one follower's log: how far it matches, which messages are on their way,
-// and how fast to send. Only this package changes from one state to another.
+// and how fast to send. All transitions between the values of [State] happen in this package.
 package progress
 
 import "concord/internal/invariant"
@@ -12,7 +12,7 @@ const (
 	Probe State = iota + 1
 	// Replicate pipelines: it sends before earlier messages are answered.
 	Replicate
-	// Snapshot sends no entries: the follower needs what the log no longer has.
+	// Snapshot sends no entries: the follower needs entries that the log no longer has.
 	Snapshot
 )
 
@@ -36,7 +36,7 @@ type Progress struct {
 	Match uint64
 	// Next is the index of the next entry to send.
 	Next uint64
-	// Received is the follower's last index as it last told, on disk or not.
+	// Received is the follower's last index as the follower last reported it, on disk or not.
 	Received uint64
 
 	state     State
@@ -45,8 +45,8 @@ type Progress struct {
 	probe     flight // the entries that went with it
 }
 
-// New returns a follower of which nothing is known, and guesses that its log ends just before next. At most maxInflight
-// messages are on their way to it at once.
+// New returns the Progress of a follower about which nothing is known, and guesses that the follower's log ends just
+// before index next. At most maxInflight messages may be in flight to the follower at once.
 func New(next uint64, maxInflight int) Progress {
 	return Progress{Next: next, state: Probe, inflight: window{limit: maxInflight}}
 }
@@ -54,10 +54,11 @@ func New(next uint64, maxInflight int) Progress {
 // State returns the current state.
 func (p *Progress) State() State { return p.state }
 
-// Inflight returns how many messages with entries are not answered yet.
+// Inflight returns how many messages with entries are not acknowledged yet.
 func (p *Progress) Inflight() int { return p.inflight.len() }
 
-// InflightBytes returns the size of the entries that are not acknowledged yet, as far as Sent was told it.
+// InflightBytes returns the size of the entries that are not acknowledged yet. It counts only the sizes that were
+// passed to Sent.
 func (p *Progress) InflightBytes() int { return p.inflight.bytes + p.probe.bytes }
 
 // Paused tells whether no entries may be sent now.
@@ -76,7 +77,7 @@ func (p *Progress) Paused() bool {
 // last is Next-1.
 func (p *Progress) SentEntries(last uint64) { p.Sent(last, 0) }
 
-// Sent is SentEntries with the size of the entries.
+// Sent is like SentEntries, and also records the size of the entries in bytes.
 func (p *Progress) Sent(last uint64, bytes int) {
 	switch p.state {
 	case Probe:
@@ -91,8 +92,9 @@ func (p *Progress) Sent(last uint64, bytes int) {
 	}
 }
 
-// Accepted notes an answer: the logs match up to match. It tells whether that was news. If the leader was probing, it
-// has found where the logs agree, and begins to pipeline. A lower match answers a heartbeat, not the probe.
+// Accepted records a response which says that the logs match up to index match. It reports whether Match has grown. In
+// the state Probe, a match of at least Next-1 shows where the logs agree, and the state becomes Replicate. A lower
+// match is the response to a heartbeat, not to the probe.
 func (p *Progress) Accepted(match uint64) bool {
 	news := match > p.Match
 	p.Match = max(p.Match, match)
@@ -105,7 +107,7 @@ func (p *Progress) Accepted(match uint64) bool {
 }
 
 // Rejected notes that the follower does not have the entry at prev; next is where to try instead. It returns false for
-// an answer that is older than the present knowledge.
+// a stale response, and then changes nothing.
 func (p *Progress) Rejected(prev, next uint64) bool {
 	if p.state == Replicate && prev > p.Match || p.state == Probe && prev == p.Next-1 {
 		p.become(Probe)
@@ -115,13 +117,14 @@ func (p *Progress) Rejected(prev, next uint64) bool {
 	return false
 }
 
-// BecomeProbe starts again, one message at a time, behind the last index that is known to match.
+// BecomeProbe enters the state Probe, and resumes sending at the index after Match.
 func (p *Progress) BecomeProbe() {
 	p.become(Probe)
 	p.Next = p.Match + 1
 }
 
-// Suspend stops sending until the follower accepts or rejects the entry at Next-1. Messages may have been lost.
+// Suspend stops sending until the follower accepts or rejects the entry at Next-1. Call it when messages may have been
+// lost.
 func (p *Progress) Suspend() {
 	p.become(Probe)
 	p.probeSent = true

@@ -29,11 +29,11 @@ func Reached[T cmp.Ordered](values []T) T {
 type Result uint8
 
 const (
-	// Pending: the missing votes may still decide either way.
+	// Pending means that the missing votes may still decide the election either way.
 	Pending Result = iota + 1
-	// Won: a majority granted.
+	// Won means that a majority has granted its votes.
 	Won
-	// Lost: a majority can no longer grant.
+	// Lost means that too many voters have rejected the candidate for it to get a majority.
 	Lost
 )
 

@@ -49,7 +49,8 @@ func (h *history) check(id raft.ID, e *raft.Entry, hash uint64) {
 	invariant.Check(have.term == e.Term && have.hash == hash, "State Machine Safety: %s applied %d of term %d, others one of term %d", id, e.Index, e.Term, have.term)
 }
 
-// CheckLogMatching panics unless the cluster has all properties that Check knows. Log Matching is one of them.
+// CheckLogMatching panics if Check finds a violation in the cluster. Despite its name, it checks all of Check's
+// properties, not only Log Matching.
 func (c *Cluster) CheckLogMatching() { c.check() }
 
 func (c *Cluster) check() {
@@ -103,8 +104,9 @@ func (s *Server) watch(rd *raft.Ready) {
 	}
 }
 
-// Check returns a property of figure 3 that the servers violate, or tells of a lease that would give a stale read. Each
-// Server checks the rest by itself: Leader Append-Only, and the answers to ReadIndex.
+// Check returns an error if the servers violate a safety property of figure 3 of the Raft paper, or if a lease would
+// allow a stale read. views[i] is the View of the server ids[i]. Each Server checks the remaining properties by itself:
+// Leader Append-Only, and that the results of ReadIndex are not stale.
 func Check(ids []raft.ID, views []*View) error {
 	oneClock := !slices.ContainsFunc(views, func(v *View) bool { return v.Ahead })
 	for i, a := range views {

@@ -9,8 +9,8 @@ import (
 // Now is the time on the server's clock.
 func (s *Server) Now() time.Duration { return s.c.Now + s.ahead - s.lag - s.c.Now*s.slow/100 }
 
-// SlowClock makes the server's clock run so many percent slower than the cluster's from now on, also after a restart.
-// The percentage must be from 0 to 99.
+// SlowClock makes the server's clock run slower than the cluster's clock by the given percentage from now on, also
+// after a restart. The percentage must be from 0 to 99.
 func (s *Server) SlowClock(percent int) {
 	before := s.Now()
 	s.slow = time.Duration(percent)

@@ -13,7 +13,7 @@ import (
 	"concord/spec"
 )
 
-// Cluster is a set of servers and what is on the way between them.
+// Cluster is a set of servers and the messages in flight between them.
 type Cluster struct {
 	// Now is the time that all servers are told. It only moves when a caller moves it.
 	Now time.Duration
@@ -23,20 +23,24 @@ type Cluster struct {
 	Network []raft.Message
 	// Trace, if set, is called with a line for each thing that happens.
 	Trace func(format string, args ...any)
-	// Lazy, if set, decides whether a driver leaves the Readys of an input for later, as a driver does that takes many
-	// inputs at once.
+	// Lazy, if set, is called after each input. If it returns true, the server leaves its Readys for later, like a
+	// driver that batches inputs.
 	Lazy func() bool
-	// Observe, if set before the first server is added, is told all that happens. It must not change the cluster.
+	// Observe, if set before the first server is added, is called for every Event. It must not change the cluster.
 	Observe func(Event)
-	// SnapshotChunks is how many chunks a snapshot is sent in; 0: three.
+	// SnapshotChunks is how many chunks a snapshot is sent in. 0 means three.
 	SnapshotChunks int
-	// Unjudged, if set before the first server is added, leaves the steps unchecked. A bug then shows only by its harm.
+	// Unjudged, if set before the first server is added, runs the servers without a Judge. A bug then shows only when
+	// it violates a safety property.
 	Unjudged bool
-	// Tally, if set before the first server is added, counts what the judges see.
+	// Tally, if set before the first server is added, counts which parts of the specification the judged steps
+	// exercise.
 	Tally *spec.Tally
-	// Waived, if set before the first server is added, has the rules that the judges let pass. Figure 3 is still checked.
+	// Waived, if set before the first server is added, lists the rules of the specification whose violations each Judge
+	// ignores. The safety properties of the Raft paper's figure 3 are still checked.
 	Waived spec.Waivers
-	// Configure, if set, changes the configuration of a server at each of its starts. The ID tells which one it is.
+	// Configure, if set, changes the configuration of a server at each of its starts. The ID in the configuration tells
+	// which server is starting.
 	Configure func(*raft.Config)
 
 	cfg     raft.Config
@@ -131,7 +135,8 @@ func (c *Cluster) Leader() *Server {
 	return leader
 }
 
-// Cut stops messages from one server to another; those on the way are lost.
+// Cut blocks the link from one server to another, in that direction only. Messages that are already in flight on it are
+// lost too.
 func (c *Cluster) Cut(from, to raft.ID) { c.cut[[2]raft.ID{from, to}] = true }
 
 // Heal lets all messages pass again.
@@ -169,8 +174,9 @@ func clone(m raft.Message) raft.Message {
 	return m
 }
 
-// Settle delivers all messages and completes all work, in order, until nothing is left. Work that is held stays, and no
-// time passes. Settle gives up after a while and says so.
+// Settle delivers all messages and completes all work, in order, until nothing is left. It skips the work that
+// Server.HoldDisk, HoldApply or HoldReads holds back, and no time passes. It returns an error if the cluster is still
+// busy after 100,000 rounds.
 func (c *Cluster) Settle() error {
 	for range 100_000 {
 		busy := false

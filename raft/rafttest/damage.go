@@ -7,8 +7,8 @@ import (
 	"concord/raft"
 )
 
-// LoseState crashes the server, and sets its state aside as the spare. It keeps its log. It starts as a stateless
-// server, unless that log begins with the first entry.
+// LoseState crashes the server and takes away its state machine, which is kept as the server's spare state (see
+// InstallSpare). The server keeps its log. It restarts as a stateless server, unless that log begins at index 1.
 func (s *Server) LoseState() {
 	s.Crash(0)
 	d := &s.disk
@@ -16,15 +16,15 @@ func (s *Server) LoseState() {
 	s.live = d.state
 }
 
-// LoseLog is Wipe, except that the state is set aside as the spare.
+// LoseLog is like Wipe, but keeps the state machine as the server's spare state (see InstallSpare).
 func (s *Server) LoseLog() {
 	spare := s.newestState()
 	s.Wipe()
 	s.disk.spare = spare
 }
 
-// LoseTail crashes the server, and takes the last entry of its log, unless the state on its disk has that. The server
-// still knows where the log has ended.
+// LoseTail crashes the server and deletes the last entry of its log, unless the durable state machine already contains
+// that entry. At its next start the server learns where the log had ended, through raft.InitialState.Lost.
 func (s *Server) LoseTail() {
 	s.Crash(0)
 	d, last := &s.disk, len(s.disk.entries)-1
@@ -47,13 +47,13 @@ func (s *Server) newestState() raft.SnapshotMeta {
 // HasState tells whether the server has a state machine, which may be paused.
 func (s *Server) HasState() bool { return !s.disk.stateless }
 
-// Spare returns the index of the state that was set aside; 0: there is none.
+// Spare returns the index of the spare state that LoseState or LoseLog has set aside, or 0 if there is no spare state.
 func (s *Server) Spare() uint64 { return s.disk.spare.Index }
 
-// DropSpare removes that state, as if it were damaged.
+// DropSpare deletes the spare state, as if it were damaged.
 func (s *Server) DropSpare() { s.disk.spare = raft.SnapshotMeta{} }
 
-// InstallSpare offers that state to the Node, and tells whether it accepts it.
+// InstallSpare passes the spare state to raft.Node.InstallOwn, and tells whether the Node accepts it.
 func (s *Server) InstallSpare() (accepted bool) {
 	s.Do(func(n *raft.Node) { accepted = n.InstallOwn(s.Now(), s.disk.spare) })
 	return accepted

@@ -21,12 +21,13 @@ import (
 //	----
 //	what they print
 //
-// separated by empty lines. The commands are those of the table below. A violated property ends its block with a line
-// that begins with "violated".
+// separated by empty lines. The commands are listed, with examples, in the file interpreter.go. A violated property
+// ends its block with a line that begins with "violated".
 type Interpreter struct {
-	// Observe, if set before the first command, becomes that of the Cluster. It is also told of commands and violations.
+	// Observe, if set before the first command, becomes Cluster.Observe. It also gets events for commands and
+	// violations.
 	Observe func(Event)
-	// Unjudged and Tally, if set before the first command, become those of the Cluster.
+	// Unjudged and Tally, if set before the first command, become the Cluster's fields of the same names.
 	Unjudged bool
 	Tally    *spec.Tally
 
@@ -44,17 +45,18 @@ type Interpreter struct {
 // NewInterpreter returns an interpreter without servers.
 func NewInterpreter() *Interpreter { return &Interpreter{} }
 
-// NewSolo returns an interpreter that runs only one server of its cluster, and prints only errors and answers. The
-// caller plays the other servers, through the Network of the Cluster.
+// NewSolo returns an interpreter that runs only one server of its cluster, and prints only errors and the results of
+// commands, without a trace. The caller plays the other servers, through the Network of the Cluster.
 func NewSolo(id raft.ID) *Interpreter { return &Interpreter{only: id} }
 
 // Cluster returns the cluster that the commands have made.
 func (in *Interpreter) Cluster() *Cluster { return in.cluster() }
 
-// Golden runs the blocks of a file, and returns the file with what they print now.
+// Golden runs the blocks in text, which is the content of a file for an Interpreter. It returns the text with each
+// block's expected output replaced by the actual output.
 func Golden(text string) string { return NewInterpreter().Golden(text) }
 
-// Golden is the function Golden on this interpreter.
+// Golden is like the function Golden, but runs the blocks on this interpreter.
 func (in *Interpreter) Golden(text string) string {
 	var out []string
 	for block := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {

@@ -9,14 +9,14 @@ import (
 	"concord/spec/raftspec"
 )
 
-// Judge checks each step of one server against the specification of Raft, through all its restarts. Make its Observe
-// the server's raft.Config.Observe. Each Server of a Cluster has one.
+// Judge checks each step of one server against the specification of Raft, through all its restarts. Set the server's
+// raft.Config.Observe to the Judge's Observe method. Each Server of a Cluster has a Judge.
 type Judge struct {
 	*raftspec.Judge
 	// Violated is called for the first wrong step. If it is nil, Observe panics with the violation.
 	Violated func(*spec.Violation)
-	// Excused, if set, is called in its place for a server without the rule OwnTermCommit. That is meant to go on until
-	// the harm shows.
+	// Excused, if set, is called instead of Violated for a server that runs without raft.OwnTermCommit. Such a server
+	// is meant to keep running until it violates a safety property.
 	Excused func(*spec.Violation)
 
 	unsafe  bool // the server runs without that rule
@@ -45,10 +45,11 @@ type room struct {
 	config   raft.Configuration // of which state.Log.Configs has the names
 }
 
-// NewJudge returns the judge of a server that is yet to start. If it starts under another ID, it is another server.
+// NewJudge returns the judge of a server that is yet to start. If the server later starts under another ID, the Judge
+// treats it as a new server.
 func NewJudge(id raft.ID) *Judge { return &Judge{Judge: raftspec.NewJudge(string(id))} }
 
-// ReplaceDisk tells that the server's next start is from an empty disk, or from one that an operator has changed.
+// ReplaceDisk tells that the server's next start is from an empty disk, or from a disk that an operator has changed.
 func (j *Judge) ReplaceDisk() { j.newDisk = true }
 
 // Observe judges one step.

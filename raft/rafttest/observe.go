@@ -26,7 +26,7 @@ const (
 	Wiped                          // the disks of Server are replaced by empty ones
 )
 
-// Event is what Cluster.Observe is told.
+// Event is the argument of Cluster.Observe.
 type Event struct {
 	Kind   EventKind
 	Server *Server
@@ -105,7 +105,7 @@ func (c *Cluster) Hold(i int) Held {
 	return Held{m, number}
 }
 
-// Release puts a message back on the network, ahead of all others.
+// Release puts a message back on the network, ahead of all other messages.
 func (c *Cluster) Release(h Held) {
 	if h.number != 0 {
 		c.numbers = slices.Insert(c.numbers, 0, h.number)

@@ -17,14 +17,15 @@ import (
 // Server is a raft.Node with its disks.
 type Server struct {
 	ID   raft.ID
-	Node *raft.Node // nil: crashed
-	// HoldDisk, HoldApply and HoldReads keep Settle from completing work of the kind.
+	Node *raft.Node // nil while the server is down
+	// HoldDisk, HoldApply and HoldReads keep Settle from completing, respectively, disk writes, the application of
+	// committed entries, and reads of the log or of snapshot chunks.
 	HoldDisk, HoldApply, HoldReads bool
 	// FailReads and FailWrites make reads of chunks and writes of received chunks fail.
 	FailReads, FailWrites bool
 	// Reads are the answers to ReadIndex so far.
 	Reads []raft.ReadState
-	// Judge checks each step; nil: the cluster is Unjudged.
+	// Judge checks each step. It is nil if Cluster.Unjudged is set.
 	Judge *Judge
 
 	c    *Cluster
@@ -122,8 +123,8 @@ func (s *Server) rewind() {
 	}
 }
 
-// Crash stops the server. The writes of the first durable Readys reach the disk anyway, although the server was not
-// told.
+// Crash stops the server. The argument is how many of the oldest pending writes still reach the disk, although the Node
+// is never told so.
 func (s *Server) Crash(durable int) {
 	for _, rd := range s.writes[:min(durable, len(s.writes))] {
 		s.disk.write(&rd)
@@ -151,7 +152,7 @@ func (s *Server) Tick() {
 	s.pump()
 }
 
-// Do calls an input method of the server's Node and takes up the effects.
+// Do calls f, which should call an input method of the server's Node, and then processes the resulting Readys.
 func (s *Server) Do(f func(*raft.Node)) {
 	f(s.Node)
 	s.pump()
@@ -282,7 +283,7 @@ func (s *Server) Apply(count int) bool {
 	return true
 }
 
-// Read answers the oldest log read and chunk read and tells whether there was one.
+// Read serves the oldest pending log read and the oldest pending chunk read, and tells whether any read was pending.
 func (s *Server) Read() bool {
 	worked := false
 	if len(s.logReads) > 0 {
@@ -396,14 +397,14 @@ func (s *Server) install(meta *raft.SnapshotMeta, keepsLog bool) {
 // Flush makes the state machine durable.
 func (s *Server) Flush() { s.disk.state = s.live }
 
-// StoreCommit stores the commit index for the next start, as far as the disk has its entries.
+// StoreCommit stores the commit index for the next start, capped at the last index on disk.
 func (s *Server) StoreCommit() {
 	st := s.Node.Status()
 	s.disk.commit = min(st.CommitIndex, st.StableIndex)
 }
 
-// Compact deletes the durable log below first, which must be at most one behind the
-// durable state.
+// Compact deletes the entries below index first from the durable log. It never deletes entries that the durable state
+// machine lacks (see Flush).
 func (s *Server) Compact(first uint64) {
 	first = min(first, s.disk.state.index+1)
 	if first <= s.disk.first {

@@ -8,18 +8,19 @@ import (
 
 // View is what Check needs to know of a server. It has no IDs, so servers that did the same have equal views.
 type View struct {
-	Role raft.Role // 0: crashed
-	// Term is the current one, and DiskTerm the one that would survive a crash.
+	Role raft.Role // 0 while the server is down
+	// Term is the current term, and DiskTerm is the term that would survive a crash.
 	Term, DiskTerm uint64
-	// Log has the entries from the index First on, and Disk those that would survive a crash.
+	// Log has the entries from the index First on, and Disk has the entries that would survive a crash.
 	First     uint64
 	Log, Disk Log
-	// Led are the terms that it has ever led in, and Committed the entries that it has ever taken for committed.
+	// Led has the terms in which the server has ever led, and Committed has the entries that it has ever considered
+	// committed.
 	Led       []uint64
 	Committed []Commit
-	// Lease is the index at which it would read under its lease now; 0: it has none.
+	// Lease is the index that raft.Node.LeaseRead would return now, or 0 if the server has no lease.
 	Lease uint64
-	// Ahead tells that its clock is ahead of the cluster's. Then no lease holds.
+	// Ahead tells that the server's clock is ahead of the cluster's clock. Check then does not check leases.
 	Ahead bool
 }
 
@@ -32,7 +33,7 @@ type Entry struct {
 
 func summarize(e *raft.Entry) Entry { return Entry{e.Index, e.Term, e.Type, string(e.Data)} }
 
-// Commit is an entry that a server took for committed while it was In a term.
+// Commit is an entry that a server has considered committed. In is the server's term at that moment.
 type Commit struct {
 	Entry
 	In uint64
@@ -82,7 +83,7 @@ func (d *disk) log() Log {
 	return log
 }
 
-// LastCommitted is the highest index that the server has ever taken for committed.
+// LastCommitted is the highest index that the server has ever considered committed.
 func (v *View) LastCommitted() uint64 {
 	if len(v.Committed) == 0 {
 		return 0
