@@ -8,9 +8,9 @@ import (
 	"concord/internal/tick"
 )
 
-// Coalescer holds back user events that were fired with Coalesce, so that handlers see only the last one of a burst.
-// For each name that is the event with the highest Lamport time, or all events that have it. It is for drivers that run
-// handlers; the core itself delivers every event.
+// Coalescer delays user events that were fired with Coalesce, so that handlers see only the last event of a burst. For
+// each event name it keeps the event with the highest Lamport time, or several events if they share that time. It is
+// for drivers that run handlers; the Node itself delivers every event.
 type Coalescer struct {
 	period, quiescent time.Duration
 	latest            map[string][]UserEvent
@@ -20,13 +20,14 @@ type Coalescer struct {
 // maxCoalesced bounds the names held back. Events of further names are not held back.
 const maxCoalesced = 1024
 
-// NewCoalescer returns a Coalescer. A burst ends after a quiescent time without events, and after the period in any
-// case. With a period of 0 nothing is held back.
+// NewCoalescer returns a Coalescer. A burst ends when no event has arrived for the duration quiescent, and at the
+// latest when period has passed since its first event. With a period of 0, no event is delayed.
 func NewCoalescer(period, quiescent time.Duration) *Coalescer {
 	return &Coalescer{period: period, quiescent: quiescent, latest: make(map[string][]UserEvent)}
 }
 
-// Add takes an event, and tells whether it holds it back. If not, the caller handles it at once.
+// Add reports whether the Coalescer has taken over the event. If the result is false, the caller must handle the event
+// at once.
 func (c *Coalescer) Add(now time.Duration, e UserEvent) bool {
 	if !e.Coalesce || c.period <= 0 {
 		return false
@@ -48,7 +49,7 @@ func (c *Coalescer) Add(now time.Duration, e UserEvent) bool {
 	return true
 }
 
-// NextDeadline returns when the burst ends, Never if there is none.
+// NextDeadline returns when the burst ends, or Never if there is no burst.
 func (c *Coalescer) NextDeadline() time.Duration {
 	if len(c.latest) == 0 {
 		return tick.Never

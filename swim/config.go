@@ -14,40 +14,42 @@ import (
 type Config struct {
 	// Name of this member, unique in the pool.
 	Name string
-	// ID is the UUID of this node. It tells a restarted member from another of the same name.
+	// ID is the UUID of this node. It tells a restarted member from another node of the same name.
 	ID string
-	// IDScope, if not nil, returns the part of the pool that a name belongs to, such as its datacenter. IDs then need be
-	// unique only within each part. All members must have the same function.
+	// IDScope, if not nil, returns the part of the pool that a name belongs to, such as its datacenter. IDs then need
+	// to be unique only within each part. All members must have the same function.
 	IDScope func(name string) string
-	// Addr is the address that others reach this member at.
+	// Addr is the address at which other members reach this member.
 	Addr netip.AddrPort
 	// Tags are sent to every member with the name and the address. At most MaxTags bytes.
 	Tags map[string]string
-	// Former is the name and address of this node when it ran last; zero if they are not known.
+	// Former is the name and address of this node when it ran last, or zero if they are not known.
 	Former Former
-	// Peers is the last result of Node.Peers when this node ran last. Node.Rejoin looks for them.
+	// Peers is the last result of Node.Peers when this node ran last. Node.Rejoin tries to reach these members.
 	Peers []Peer
 	// Incarnation is the last Output.Incarnation that was persisted, 0 if none.
 	Incarnation uint64
-	// Wall reads the wall clock, which bounds incarnations. If it is nil, the driver's clock does, counted from 1970.
-	// It also shows how long the machine was suspended. Without it, user events of that time may be taken for old.
+	// Wall reads the wall clock, which bounds the incarnations that this member accepts (see LatestIncarnation). If
+	// Wall is nil, the driver's time is used instead, as a duration since 1970. Wall also shows how long the machine
+	// was suspended. Without it, user events that were fired during a suspension may be dropped as older than this
+	// member.
 	Wall func() time.Time
 
 	// ProbeInterval is the protocol period: one member is probed in each (SWIM section 3.1).
 	ProbeInterval time.Duration
-	// ProbeTimeout is how long a direct probe may take before this member asks others to help.
+	// ProbeTimeout is how long a direct probe may take before this member asks other members for indirect probes.
 	ProbeTimeout time.Duration
-	// IndirectChecks is how many others it asks: k of SWIM section 3.1. It may be None.
+	// IndirectChecks is how many members are asked for an indirect probe: k of SWIM section 3.1. It may be None.
 	IndirectChecks int
-	// GossipInterval is the time between two rounds of gossip while there is news.
+	// GossipInterval is the time between two rounds of gossip while broadcasts are queued.
 	GossipInterval time.Duration
-	// GossipNodes is how many members each round goes to. With None, news only rides on probes.
+	// GossipNodes is how many members each round goes to. With None, broadcasts are only piggybacked on probes.
 	GossipNodes int
 	// GossipToTheDead is how long a failed member still gets gossip, so that it can refute. It may be None.
 	GossipToTheDead time.Duration
 	// SuspicionMult scales the shortest suspicion timeout: alpha of Lifeguard (section IV-B).
 	SuspicionMult int
-	// SuspicionMaxMult times the shortest suspicion timeout is the longest: beta of Lifeguard (section IV-B).
+	// SuspicionMaxMult is the ratio of the longest suspicion timeout to the shortest: beta of Lifeguard (section IV-B).
 	SuspicionMaxMult int
 	// Confirmations is how many other members must confirm a suspicion to bring its timeout down to the shortest: K of
 	// Lifeguard. Zero means SuspicionMult - 2, as in memberlist.
@@ -56,25 +58,26 @@ type Config struct {
 	RetransmitMult int
 	// AwarenessMax bounds the local health multiplier: S of Lifeguard.
 	AwarenessMax int
-	// PushPullInterval is the time between two comparisons with another member. The two exchange what differs.
+	// PushPullInterval is the time between two rounds of anti-entropy, in which this member compares its state with
+	// another member, and the two exchange what differs.
 	PushPullInterval time.Duration
 	// ReconnectInterval is the time between two attempts to reach a failed member.
 	ReconnectInterval time.Duration
-	// ReconnectTimeout is when a failed member is forgotten.
+	// ReconnectTimeout is how long after its failure a member is reaped from the member list.
 	ReconnectTimeout time.Duration
-	// TombstoneTimeout is when a member that left is forgotten.
+	// TombstoneTimeout is how long after leaving a member is reaped from the member list.
 	TombstoneTimeout time.Duration
 	// JoinTimeout is how long the answer to a Join may take.
 	JoinTimeout time.Duration
-	// LeaveTimeout is how long Leave waits at most until others confirm that they know.
+	// LeaveTimeout is how long Leave waits at most for other members to acknowledge the departure.
 	LeaveTimeout time.Duration
 
-	// EventClock and QueryClock are the values of Node.EventClock and QueryClock from this member's former life, 0 if
-	// none. Events and queries from before are not delivered again.
+	// EventClock and QueryClock are the values of Node.EventClock and QueryClock that were saved before this member
+	// restarted, or 0. Events and queries with earlier Lamport times are not delivered again.
 	EventClock, QueryClock uint64
 
-	// EventBuffer and QueryBuffer are for how many Lamport times this member remembers events and queries. It drops older
-	// ones.
+	// EventBuffer and QueryBuffer are the numbers of recent Lamport times for which this member remembers events and
+	// queries, to detect duplicates. It drops events and queries that arrive with an older time.
 	EventBuffer, QueryBuffer int
 	// MaxEvent is the largest name and payload of a user event together, in bytes.
 	MaxEvent int
@@ -83,26 +86,33 @@ type Config struct {
 
 	// MaxPacket is the largest datagram in bytes.
 	MaxPacket int
-	// MaxState is the largest full state in bytes. Of a larger one, members exchange a random part, the living first.
+	// MaxState is the largest full state in bytes. If the state is larger, members exchange a random part of it, and
+	// prefer live members.
 	MaxState int
 	// MaxMembers bounds the known members, including those that failed or left.
 	MaxMembers int
 
-	// Refuse, if not nil, tells why a node cannot be a member of this pool, from its claim alone. nil: it can be.
+	// Refuse, if not nil, decides from a node's claim alone whether the node may be a member of this pool. It returns
+	// nil to accept the node, or else the reason for rejecting it.
 	Refuse func(*Update) error
-	// Keeper, if not nil, tells whether a member keeps records of the others. Leave waits for all keepers.
+	// Keeper, if not nil, selects the keepers: the members that keep records of other members, as Consul's servers do.
+	// Leave waits for all keepers to acknowledge the departure, and Node.Peers lists them first.
 	Keeper func(*Update) bool
-	// CutOff, if not nil, tells whether this member has lost members that it needs. It then also asks the seeds whose
-	// members are gone, because a successor may have their address. It may read the Node.
+	// CutOff, if not nil, tells whether this member has lost contact with members that it needs. While it returns true,
+	// this member also retries the seeds (see Node.AddSeeds) whose addresses belong to failed or departed members,
+	// because a replacement may have such an address. CutOff may call the Node's read-only methods.
 	CutOff func() bool
-	// Witnesses, if not nil, names the members that may ask a silent member on behalf of Prove. Their word counts as that
-	// member's own, so the driver must trust them for a reason other than gossip.
+	// Witnesses, if not nil, returns the names of the members that may relay the ping of Node.Prove to a member that
+	// does not respond directly. A response that a witness relays counts as the target's own, so the driver must trust
+	// the witnesses for a reason other than gossip.
 	Witnesses func() []string
-	// ProveEarly, if not nil, selects the suspects that are asked about themselves during the suspicion. If one of them
-	// fails, Prove has its result at once, and not after two more ProbeTimeouts.
+	// ProveEarly, if not nil, selects the members for which the pings of Node.Prove begin as soon as they are
+	// suspected. If such a member is then declared failed, Prove has its result at once, and not after two more
+	// ProbeTimeouts.
 	ProveEarly func(*Update) bool
 
-	// Coordinates: keep a network coordinate, from the round trips of probes.
+	// Coordinates makes this member maintain a network coordinate, from the round-trip times of its probes. LAN sets
+	// it, but WithDefaults does not.
 	Coordinates bool
 
 	// Without has the rules that are switched off, to compare protocols.
@@ -114,7 +124,8 @@ type Config struct {
 	Measure func(Metric, int64)
 }
 
-// None is the value of IndirectChecks, GossipNodes and GossipToTheDead that means none, because zero means the default.
+// None sets Config.IndirectChecks, GossipNodes or GossipToTheDead to zero. A literal 0 in these fields selects the
+// default.
 const None = math.MinInt32
 
 // LAN returns the timing for members in one datacenter. It is the default.
@@ -166,8 +177,8 @@ func SWIM() Config {
 }
 
 // Paper returns the protocol of the SWIM paper and nothing more (SWIM+Inf.+Susp.), with the timing of LAN. It is for
-// studies: it sends only datagrams, except to join, and a failure is final. Also without Suspicion it is the paper's
-// SWIM+Inf., and also without Piggyback its SWIM:Basic.
+// studies: it sends only datagrams, except to join, and a failure is final. Add Suspicion to Config.Without to get the
+// paper's SWIM+Inf., and add Piggyback as well to get its SWIM:Basic.
 func Paper() Config {
 	c := LAN()
 	c.Without, c.Coordinates = Extensions, false
@@ -183,14 +194,15 @@ func LifeguardBaseline() Config {
 	return c
 }
 
-// LifeguardPaper returns LifeguardBaseline with the paper's three parts.
+// LifeguardPaper returns LifeguardBaseline with the three parts of Lifeguard switched on: local health with nacks,
+// dynamic suspicion timeouts, and the buddy system.
 func LifeguardPaper() Config {
 	c := LifeguardBaseline()
 	c.Without &^= LocalHealth | Nacks | DynamicSuspicion | Buddy
 	return c
 }
 
-// WithDefaults returns a copy in which the values of LAN replace those that are zero.
+// WithDefaults returns a copy of c in which each duration, count or size that is zero has its value from LAN.
 func (c Config) WithDefaults() Config {
 	d := LAN()
 	for _, f := range []struct{ p, d *time.Duration }{

@@ -6,11 +6,12 @@ import "time"
 // heartbeats, for example. A probe on demand only gathers evidence. It starts no suspicion and changes no local health,
 // so it cannot make a member fail.
 
-// Reach is the evidence from probes on demand. Each time is when the last such response came; 0: none has.
+// Reach is the result of Node.Probe. Each field is the time at which the last response of its kind arrived, or 0 if no
+// such response has arrived.
 type Reach struct {
-	// Ack is from the member, directly or through a helper.
+	// Ack is when the probed member last responded, directly or through a helper.
 	Ack time.Duration
-	// Nack is from a helper that got no response. It shows that this member's own network works.
+	// Nack is when a helper last reported that it got no response. A nack shows that this member's own network works.
 	Nack time.Duration
 }
 
@@ -21,8 +22,9 @@ type demand struct {
 	Reach
 }
 
-// Probe pings the named member now, directly and through Config.IndirectChecks helpers, and returns the evidence from
-// earlier calls. The driver repeats it as often as it needs. A call for another member forgets the evidence.
+// Probe pings the named member now, directly and through Config.IndirectChecks helpers, and returns when the responses
+// to earlier calls arrived. It never starts a suspicion. The driver repeats the call as often as it needs. A call for
+// another member discards the recorded responses.
 func (n *Node) Probe(now time.Duration, name string) Reach {
 	n.advance(now)
 	m, d := n.members.get(name), &n.demand

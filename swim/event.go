@@ -11,16 +11,16 @@ import (
 
 // UserEvent is a message that reaches every member once, like Serf's user events.
 type UserEvent struct {
-	LTime    uint64 // Lamport time at which it was fired
+	LTime    uint64 // Lamport time at which the event was fired
 	Name     string
 	Payload  []byte
-	Coalesce bool // handlers need only the last one of a burst with the same name: see Coalescer
+	Coalesce bool // handlers need only the last event of a burst with the same name: see Coalescer
 
 	From   string // the member that fired it
 	Number uint32 // tells two events of one member and one Lamport time apart, in case the member lost its clock
-	// Prev is the Lamport time of the sender's previous event, if that may still be on its way; 0 if not.
+	// Prev is the Lamport time of the sender's previous event if that event may still be in transit, and otherwise 0.
 	Prev uint64
-	// Age is how long ago it was fired, without the time on the network.
+	// Age is how long ago the event was fired, without the time on the network.
 	Age time.Duration
 }
 
@@ -32,8 +32,8 @@ var ErrEvent = errors.New("swim: bad user event")
 func (n *Node) EventClock() uint64 { return uint64(n.events.clock) }
 
 // FireEvent sends a user event to all members, including this one. It fails with ErrEvent if the name is empty, if name
-// and payload are larger than Config.MaxEvent, or if too many events wait. After Leave it fails with ErrLeft. The
-// payload must not be changed afterwards.
+// and payload are larger than Config.MaxEvent, or if too many events and queries are queued for broadcast. After Leave
+// it fails with ErrLeft. The payload must not be changed afterwards.
 func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesce bool) error {
 	n.advance(now)
 	switch {

@@ -5,9 +5,10 @@ import "time"
 // A member skips the events that are older than it is. It knows its own age from the monotonic clock, which no step of
 // the wall clock changes, but which stands still while the machine is suspended.
 
-// ClockAhead tells that the clock which the driver passes as now has jumped ahead by so much, though no time has
-// passed. An event from before this member began must not look like one from after it. Do not call it because the wall
-// clock has fallen behind: that one may have been set back, and events that are on their way would be lost.
+// ClockAhead reports that the clock which the driver passes as now has jumped ahead by the given duration, although no
+// time has passed. A member does not deliver user events that were fired before it started, and after such a jump they
+// would otherwise look newer than its start. Do not call ClockAhead just because the wall clock has fallen behind the
+// driver's clock: the wall clock may have been set back, and events that are in transit would be lost.
 func (n *Node) ClockAhead(by time.Duration) {
 	if n.events.since != beginning {
 		n.events.since += by

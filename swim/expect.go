@@ -12,17 +12,20 @@ import (
 // The records may be wrong, or those of another pool. So a ping goes over a stream, where neither it nor its ack
 // piggybacks any claim, and its result changes nothing but AbsenceOf.
 
-// Expected is a node that the driver takes for a live member, and that this one has not met.
+// Expected is a node that should be a live member according to the driver's own records, but that is not in the member
+// list. See Node.Expect.
 type Expected struct {
 	Name, ID string
 	Host     netip.Addr
-	// Grace is how much longer than others it may be silent.
+	// Grace is extra time for which the node may be silent before it counts as Unheard.
 	Grace time.Duration
 }
 
-// Expect replaces the nodes that this one probes although they are no members. One that is silent for as long as a
-// member takes to fail turns from Unmet to Unheard, and Output.Proofs tells of that. Only some hundred are probed at a
-// time, so call it again then. The probes end once this node has run for so long that all are Unheard anyway.
+// Expect sets the nodes that this member probes although they are not in the member list. It replaces the nodes of the
+// previous call. If an expected node is silent for as long as it takes to declare a member failed, its AbsenceOf
+// changes from Unmet to Unheard, and Output.Proofs is set. At most 256 nodes are probed at a time, so call Expect again
+// when Output.Proofs is set. The probes stop once this member has run for so long that every absent node counts as
+// Unheard anyway.
 func (n *Node) Expect(now time.Duration, nodes []Expected) {
 	n.advance(now)
 	if n.hasMetAll() {

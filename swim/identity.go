@@ -11,13 +11,15 @@ import (
 // data directory has the same ID too. So if a live node has this member's ID or name, this member pings that rival to
 // see whether it is really there. namesake.go decides which of the two stays.
 
-// SameIDError tells that another live node has this member's ID. The beginning of the text is Consul's.
+// SameIDError tells that another live node has this member's ID. Its message begins like Consul's message for that
+// conflict.
 type SameIDError struct {
 	Name, ID string
 	Addr     netip.AddrPort
 }
 
-// SameNameError tells that another live node has this member's name. The beginning of the text is Consul's.
+// SameNameError tells that another live node has this member's name. Its message begins like Consul's message for that
+// conflict.
 type SameNameError SameIDError
 
 // Error names the other node.
@@ -44,10 +46,10 @@ type Former struct {
 	Addr netip.AddrPort
 }
 
-// String is the form for a file, which ParseFormer reads.
+// String returns "ADDRESS NAME", for storing in a file. ParseFormer parses that form.
 func (f Former) String() string { return f.Addr.String() + " " + f.Name }
 
-// ParseFormer reads the form of String. Anything else gives the zero value.
+// ParseFormer parses the result of Former.String. It returns the zero value for malformed text.
 func ParseFormer(text string) (f Former) {
 	var addr string
 	if _, err := fmt.Sscanf(text, "%s %s", &addr, &f.Name); err != nil {
@@ -60,8 +62,9 @@ func ParseFormer(text string) (f Former) {
 	return f
 }
 
-// InDoubt tells whether another node may still have this member's ID. Until that is settled the member joins nobody,
-// and its driver must not act in its name.
+// InDoubt tells whether another live node may have this member's ID, for example because Config.Former has another
+// address, where the original of a copied data directory may still run. Until that is settled the member joins nobody,
+// and its driver must not act under the member's identity.
 func (n *Node) InDoubt() bool { return n.identity.inDoubt }
 
 // identity defends this member's ID and name against other nodes that have them too.

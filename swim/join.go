@@ -23,8 +23,8 @@ var (
 	ErrSelf = errors.New("swim: this is the local member's own name; let it leave instead")
 )
 
-// Join exchanges full states with the members at the addresses. Each one's outcome comes in
-// Output.Joined, at the latest after Config.JoinTimeout.
+// Join exchanges full states with the members at the addresses. The outcome for each address comes in Output.Joined, at
+// the latest after Config.JoinTimeout.
 func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	n.advance(now)
 	for _, addr := range addrs {
@@ -33,7 +33,7 @@ func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	n.check()
 }
 
-// JoinReplay is Join, and it also delivers the user events that the pool remembers from before this member began.
+// JoinReplay is like Join, but also delivers the user events that the pool remembers from before this member began.
 func (n *Node) JoinReplay(now time.Duration, addrs []netip.AddrPort) {
 	n.advance(now)
 	n.events.replay()
@@ -50,9 +50,9 @@ func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
 	n.check()
 }
 
-// AskFirst makes each full exchange that this member begins take two steps. The first sends no claim, so the driver can
-// see who replies, and call TurnAway. Otherwise a member that joins several addresses would be taken in at all of them,
-// even if they are of different pools.
+// AskFirst, if on is true, splits each push/pull that this member begins with an address into two steps. The first step
+// sends no claims, so the driver can see who replies, and reject the reply with TurnAway. Otherwise a member that joins
+// several addresses would become a member at all of them, even if they belong to different pools.
 func (n *Node) AskFirst(on bool) { n.joins.askFirst = on }
 
 const (

@@ -14,8 +14,8 @@ const seqKnock = 1 << 61
 // smallestBucket is the least that a push/pull can ask for. The empty set would bring all recent user events.
 var smallestBucket = bucketSet{0: 1, maxBuckets/64 - 1: 0}
 
-// IsKnock reports whether the message only asks who is at an address, or is the reply to that. A refusal is an
-// ordinary reply.
+// IsKnock reports whether the message is a knock, or the reply to a knock. A knock is a small push/pull that only asks
+// which member is at an address. IsKnock is false for the reply that refuses a node of another pool.
 func (m *Message) IsKnock() bool {
 	return m.Seq == seqKnock && len(m.Buckets) > 0 && (m.Type == MsgPushPull || m.Type == MsgPushPullReply)
 }

@@ -11,7 +11,8 @@ import "time"
 // attacked.
 const ordinary = 1 << 41
 
-// LatestIncarnation is the highest incarnation that members believe at a time of the wall clock.
+// LatestIncarnation returns the highest incarnation that members accept at the given wall-clock time. The limit grows
+// with time, so a member can always refute a forged claim with a higher incarnation.
 func LatestIncarnation(wall time.Time) uint64 { return ordinary + uint64(max(0, wall.UnixMicro())) }
 
 // isTooHigh tells whether an incarnation is above that of any honest member.

@@ -10,7 +10,7 @@ import (
 // A member that leaves does not rely on gossip alone. If most others failed a moment ago, all gossip may go to them,
 // and the rest would declare the member failed. So it pings some members until they confirm the departure.
 
-// Leave departs from the pool. Output.Left is set when others have confirmed that they know it, or after
+// Leave departs from the pool. Output.Left is set when other members have acknowledged the departure, or after
 // Config.LeaveTimeout. Then the driver can stop.
 func (n *Node) Leave(now time.Duration) {
 	n.advance(now)

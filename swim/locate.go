@@ -61,7 +61,7 @@ func (l *locator) sample(ack *Message, rtt time.Duration, e *env) {
 	l.packed = own.Pack()
 }
 
-// Coordinate returns this member's network coordinate; false if Config.Coordinates is off.
+// Coordinate returns this member's network coordinate. The second result is false if Config.Coordinates is off.
 func (n *Node) Coordinate() (coordinate.Coordinate, bool) {
 	if n.locator == nil {
 		return coordinate.Coordinate{}, false
@@ -69,8 +69,9 @@ func (n *Node) Coordinate() (coordinate.Coordinate, bool) {
 	return n.locator.client.Coordinate(), true
 }
 
-// CoordinateOf returns the last network coordinate of the named member. It knows those of the members probed last, and
-// always this member's own.
+// CoordinateOf returns the last network coordinate of the named member. The Node remembers the coordinates of the most
+// recently probed members, and its own. The second result is false for any other member, and if Config.Coordinates is
+// off.
 func (n *Node) CoordinateOf(name string) (coordinate.Coordinate, bool) {
 	if n.locator == nil || name == n.cfg.Name {
 		return n.Coordinate()

@@ -22,7 +22,7 @@ const (
 	MetricPushPull                     // the time from the request of a push/pull to its reply
 	MetricAdjustment                   // the time by which a round trip moved this member's coordinate
 	MetricSent                         // the bytes of a claim, a user event or a query that left in a datagram
-	MetricReceived                     // the bytes of one that arrived in a datagram
+	MetricReceived                     // the bytes of a claim, a user event or a query that arrived in a datagram
 )
 
 // FlapWindow is the time within which the return of a failed member counts as a flap, as in Serf.

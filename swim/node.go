@@ -43,12 +43,13 @@ type Node struct {
 	believed       uint64        // the highest incarnation of this member that check has seen
 }
 
-// New returns a member that knows only itself. Its incarnation is one above cfg.Incarnation, or 1 if others would not
-// believe that one. The first Output has it, to be kept on disk, and this member's own EventJoin. Zero settings of cfg
-// have their defaults; an error wraps ErrConfig.
+// New returns a member that knows only itself. Its incarnation is one above cfg.Incarnation, or 1 if cfg.Incarnation
+// exceeds LatestIncarnation. The first Output has the new incarnation, which the driver must store on disk, and this
+// member's own EventJoin. Zero settings of cfg get their defaults. An error wraps ErrConfig.
 //
-// rng decides which members are probed and told, so each member needs another seed. With nil the seed follows from
-// cfg.Name and cfg.Incarnation. That suits tests; on a real network use a random seed, which strangers cannot guess.
+// rng selects the targets of probes and gossip, so each member needs a different seed. If rng is nil, the seed is
+// derived from cfg.Name and cfg.Incarnation. That suits tests; on a real network use a random seed, which an attacker
+// cannot guess.
 func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -231,7 +232,8 @@ func (n *Node) dispatch(p *Packet, stream bool) {
 	n.owesCorrection = false
 }
 
-// StreamFailed tells that a stream to addr could not be delivered. A join to it has failed then.
+// StreamFailed tells that a stream to addr could not be delivered. A pending join to that address then fails with
+// ErrUnreachable.
 func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
 	n.guards.ring.Closed(n.now, addr)
@@ -240,9 +242,10 @@ func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
 	n.check()
 }
 
-// StreamRefused tells that the machine at addr answers, but that no process listens there. If a member there is being
-// probed, this one suspects it at once: it tried the stream only because a datagram got no answer in time. A member
-// that this one guards is suspected too, and soon declared failed. Otherwise it is like StreamFailed.
+// StreamRefused reports that a connection to addr was refused: the host is up, but no process listens there. If this
+// member is probing a member at addr, it suspects that member at once, because it tried the stream only after a
+// datagram got no ack in time. If it guards a member at addr (see Guards), it suspects that member too, and soon
+// declares it failed. In all other respects StreamRefused is like StreamFailed.
 func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
 	n.members.watch.begin(Input{Refused: addr})
@@ -278,15 +281,16 @@ func (n *Node) HasOutput() bool {
 	return len(o.Packets)+len(o.Streams)+len(o.Events)+len(o.Joined)+len(o.Notices)+len(o.UserEvents)+len(o.Questions)+len(o.Replies) > 0 || o.Incarnation != 0 || o.Refuted || o.Probed || o.Left || o.Proofs || o.Stop != nil
 }
 
-// Never is the deadline of a Node that waits for nothing.
+// Never is the result of NextDeadline when no timer is running.
 const Never = tick.Never
 
-// NextDeadline returns when Tick wants to be called next; Never if there is nothing to wait for.
+// NextDeadline returns when Tick must be called next, or Never if no timer is running.
 func (n *Node) NextDeadline() time.Duration {
 	return min(n.timers.Next(), n.members.deadlines.next(), n.guards.ring.Due())
 }
 
-// Members returns all members by name, including this one, but not pruned ones.
+// Members returns all members, sorted by name. It includes the local member, and omits members that ForceLeave has
+// pruned.
 func (n *Node) Members() []Member {
 	members := make([]Member, 0, n.members.len()+1)
 	for _, slot := range n.members.ordered() {
@@ -310,7 +314,8 @@ func (n *Node) Member(name string) (Member, bool) {
 	return m.view(), true
 }
 
-// Changes grows whenever Members may have another answer. Unlike Output.Events, it also counts suspicions.
+// Changes returns a counter that grows whenever the result of Members may have changed. Unlike Output.Events, it also
+// counts suspicions.
 func (n *Node) Changes() uint64 { return n.members.changes }
 
 // NumAlive returns the number of members that are alive or suspect, this one included.
@@ -345,8 +350,8 @@ func (n *Node) advance(now time.Duration) {
 	n.members.watch.begin(Input{})
 }
 
-// SetTags replaces this member's tags and tells all others. The map must not be changed afterwards. It fails with
-// ErrUpdate if the tags are larger than MaxTags, and with ErrLeft after Leave.
+// SetTags replaces this member's tags and gossips them to the pool. The map must not be changed afterwards. It fails
+// with ErrUpdate if the tags are larger than MaxTags, and with ErrLeft after Leave.
 func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
 	n.advance(now)
 	n.members.watch.begin(Input{Retagged: true})

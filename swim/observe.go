@@ -5,14 +5,17 @@ import (
 	"time"
 )
 
-// Observation is a Node after one of its inputs, for Config.Observe. Package swimtest has a Judge that checks each one
-// against the specification. It and all that it points to are valid only during the call, and must not be changed.
+// Observation describes a Node after one of its inputs, for Config.Observe. Package swimtest has a Judge that checks
+// each Observation against the specification. An Observation and everything that it points to are valid only during the
+// call of Observe, and must not be changed.
 type Observation struct {
 	Input
 	Now time.Duration
-	// Node may be asked questions that take no time as an argument. It must get no input.
+	// Node is the observed node. The observer may call its read-only methods that have no parameter now, and no other
+	// methods.
 	Node *Node
-	// Changed has the names whose claims have changed, and Forgotten those that have left the list, both in order.
+	// Changed has the names whose claims have changed, and Forgotten has the names that were removed from the member
+	// list, both in the order in which that happened.
 	Changed, Forgotten []string
 	// Excluded has the claims that were malformed, or that Config.Refuse kept out.
 	Excluded []*Update
@@ -25,37 +28,38 @@ type Observation struct {
 	Probing             bool
 }
 
-// Input has the arguments of a call. Those that cannot change a claim set no field.
+// Input has the arguments of a call. Calls that cannot change a claim set no field.
 type Input struct {
 	// Started is the configuration of New, with its defaults.
 	Started *Config
-	// Received is the argument of HandlePacket, or with Stream that of HandleStream. If it is Malformed, only its
-	// Updates count.
+	// Received is the argument of HandlePacket, or of HandleStream if Stream is set. If Malformed is set, the message
+	// is invalid, and only the packet's Updates count.
 	Received          *Packet
 	Stream, Malformed bool
 	// Late is how long after NextDeadline a call has come. The call itself is the next Observation.
 	Late time.Duration
 	// Refused is the argument of StreamRefused.
 	Refused netip.AddrPort
-	// Forced and Prune are those of ForceLeave.
+	// Forced and Prune are the arguments name and prune of ForceLeave.
 	Forced string
 	Prune  bool
 	// These tell that Tick, Leave, SetTags or Expel was called.
 	Ticked, Left, Retagged, Expelled bool
 }
 
-// Belief is what a Node holds about a name.
+// Belief is a Node's view of the member with a given name.
 type Belief struct {
 	// Claim is nil if the name is unknown.
 	Claim *Update
-	// Deadline is the end of a suspicion, or of the time to refute a forced leave; 0: there is none.
+	// Deadline is when the member's suspicion times out, or when its time to refute a forced leave expires. Otherwise
+	// it is 0.
 	Deadline      time.Duration
 	Confirmations int
-	// Turn is the number of the claim's next transmission, from 1; 0: it is not queued.
+	// Turn is the number of the claim's next transmission, counted from 1, or 0 if the claim is not queued for gossip.
 	Turn int
 }
 
-// Belief returns what the node holds about a name, which may be its own.
+// Belief returns the node's view of the named member, which may be the node itself.
 func (o *Observation) Belief(name string) (b Belief) {
 	n := o.Node
 	m := &n.members.self

@@ -11,12 +11,13 @@ import (
 	"concord/internal/tick"
 )
 
-// Peer is a member as another one remembers it. With its name and ID, a stranger that gets its address is not taken
-// for it. Without a name, the peer is whoever has the address.
+// Peer is a member as another member saves it across a restart. The name and ID keep an unrelated node that later gets
+// the address from being mistaken for the peer. A Peer without a name stands for whichever node has the address.
 type Peer struct {
 	Name, ID string
 	Addr     netip.AddrPort
-	// Lost is set if the pool has gone on without it. Its address alone is then never trusted.
+	// Lost is set if the pool has continued without this peer, for example after it failed. A node at the peer's
+	// address is then joined only if it is that peer.
 	Lost bool
 }
 
@@ -25,9 +26,9 @@ func peerOf(u *Update) Peer { return Peer{Name: u.Name, ID: u.ID, Addr: u.Addr} 
 // maxPeers bounds the result of Peers.
 const maxPeers = 512
 
-// Peers returns the members to save for Config.Peers, in the order in which Rejoin will ask them: the keepers, the
-// other live members, and those that were lost last. The lost ones may be alive behind a partition, so some of them
-// are always included.
+// Peers returns the members to save for Config.Peers, in the order in which Rejoin will try them: the keepers (see
+// Config.Keeper), the other live members, and then failed or missing members, the most recently lost first. Lost
+// members may be alive behind a partition, so the result always has room for some of them.
 func (n *Node) Peers() []Peer {
 	type lostPeer struct {
 		Peer
@@ -88,9 +89,12 @@ func (n *Node) aloneSince() (since time.Duration) {
 	return since
 }
 
-// FormatPeers returns the form for a file: a line "ADDRESS name=NAME:id=ID" for each peer. Earlier releases take each
-// word for an address. They skip the second one without a DNS query, because what follows its colon is no port.
-// They would join whoever has the address of a lost peer, so its line is one such word: "lost=ADDRESS&name=NAME:id=ID".
+// FormatPeers returns peers as text for a file, with a line "ADDRESS name=NAME:id=ID" for each peer. The line of a Lost
+// peer is "lost=ADDRESS&name=NAME:id=ID".
+//
+// The format is safe for earlier releases, which read each word as an address. They skip the word "name=NAME:id=ID"
+// without a DNS query, because what follows its colon is not a port. They would join whichever node has the address of
+// a lost peer, so that peer's whole line is a single word that they skip.
 func FormatPeers(peers []Peer) string {
 	var b strings.Builder
 	for _, p := range peers {

@@ -33,7 +33,7 @@ func overrides(a, b *Update) bool {
 	return rank(a) > rank(b)
 }
 
-// ErrFailed is in Output.Stop when the pool has declared this member failed, and Rejoin is switched off.
+// ErrFailed is in Output.Stop when the pool has declared this member failed, and the rule Rejoin is switched off.
 var ErrFailed = errors.New("swim: the pool declared this member failed, which is final; join again under another name")
 
 // takeFinal applies SWIM's own rule, that {Confirm} overrides all other claims. It reports whether that settles u.

@@ -13,24 +13,25 @@ import (
 // claim: a ping to its claimed address carries the claim and a nonce, and the ack corrects the claim if it is wrong.
 // Only the node with the claimed ID acks. Another one of that name sends a nack with its own claim.
 
-// Proof is the result of asking a member about itself.
+// Proof is the result of Node.Prove, which asks a member directly to confirm what gossip says about it.
 type Proof uint8
 
 const (
-	// Unproven: there is no answer yet. Output.Proofs tells that there may be one.
+	// Unproven means that there is no result yet. Call Prove again when Output.Proofs is set.
 	Unproven Proof = iota
-	// Confirmed: the member itself says the same.
+	// Confirmed means that the member itself has confirmed the claim about it.
 	Confirmed
-	// Unanswered: nobody answers to its name there. Only a member that is gone can get this result; others are asked until
-	// they are gone.
+	// Unanswered means that no node with the member's name responds at its address, or that the name is unknown. A live
+	// member never gets this result: it is pinged until it responds, fails or leaves.
 	Unanswered
 
 	asked // Unproven, and the question is under way
 )
 
-// Prove tells whether the named member itself confirms its ID, address and tags, or that it has left. If that is not
-// known yet, it asks the member. If another live node had the name before, it asks that one first, and nothing is
-// proven while it answers.
+// Prove tells whether the named member itself confirms its ID, address and tags, or confirms that it has left. Call it
+// before acting irreversibly on gossip, which can be forged in a pool without encryption. If the result is not known
+// yet, Prove pings the member and returns Unproven. If another live node had the name before, Prove pings that former
+// holder first, and the result stays Unproven for as long as the former holder responds.
 func (n *Node) Prove(now time.Duration, name string) Proof {
 	switch m := n.members.get(name); {
 	case name == n.cfg.Name:
@@ -48,8 +49,9 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	return Unproven
 }
 
-// Unconfirmed lists, by name, the live members that this node has long been asking in vain. They refute each suspicion, or
-// other members reach them, but neither this node nor a witness does.
+// Unconfirmed returns, sorted by name, the live members that have long failed to respond to the pings of Prove or
+// Config.ProveEarly. Such a member stays alive because it refutes each suspicion, or because other members reach it.
+// But neither this node nor any of Config.Witnesses reaches it.
 func (n *Node) Unconfirmed() (list []Member) {
 	for i := range n.prover.inquiries {
 		if q := &n.prover.inquiries[i]; q.overdue {

@@ -76,7 +76,8 @@ func (n *Node) merge(m *Message, spread bool) {
 }
 
 // Resync exchanges full states with a live member, although their digests may be equal. Digests do not cover tags, so
-// they miss a member that has lost its incarnation and has reached it again with other tags.
+// they do not reveal a member that has lost its stored incarnation, and has reached the same incarnation again with
+// different tags.
 func (n *Node) Resync(now time.Duration, name string) {
 	n.advance(now)
 	if m := n.members.present(name); m != nil && !n.members.leaving() {

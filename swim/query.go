@@ -11,20 +11,21 @@ import (
 	"time"
 )
 
-// Query is a question to all members, or to some, like Serf's queries. The answers come back to the asker.
+// Query is a request to all members, or to some members, like Serf's queries. The responses return to the member that
+// sent the query, the asker.
 type Query struct {
 	Name    string
 	Payload []byte
-	// Nodes are the names of the members to ask; empty: all.
+	// Nodes are the names of the members to ask. If Nodes is empty, all members are asked.
 	Nodes []string
 	// Tags are regular expressions, by tag. Only members whose tags match are asked. A tag that a member does not have is
 	// empty.
 	Tags map[string]string
-	// Ack: every member that is asked says at once that it got the query.
+	// Ack makes every member that is asked acknowledge the query as soon as it arrives.
 	Ack bool
 	// Relay is the number of other members that also carry each answer, in case packets are lost. At most MaxRelay.
 	Relay int
-	// Timeout is how long the asker waits for answers; 0: DefaultQueryTimeout.
+	// Timeout is how long the asker waits for responses. 0 means Node.DefaultQueryTimeout.
 	Timeout time.Duration
 }
 
@@ -35,16 +36,16 @@ type QueryID struct {
 	Number uint32 // tells two queries of one LTime apart
 }
 
-// QueryCast is a query as members pass it on. Its Timeout is the time that is left.
+// QueryCast is a query as members broadcast it. Its Timeout is the time that is left.
 type QueryCast struct {
 	ID QueryID
-	// Addr is where the asker wants the answers. Others may know a member of that name elsewhere: of two nodes with one
-	// name, the one that the pool does not believe also asks, to find out.
+	// Addr is where the asker wants the responses. It can differ from the address that other members know for the
+	// asker's name: if two nodes have one name, the node that the pool does not list may send queries too.
 	Addr netip.AddrPort
 	Query
 }
 
-// Question is a query at a member that has to answer it.
+// Question is a query that this member has received. The driver responds to it with Node.Respond.
 type Question struct {
 	ID       QueryID
 	Name     string
@@ -52,7 +53,7 @@ type Question struct {
 	Deadline time.Duration // on this node's clock; later answers are refused
 }
 
-// Answer is an answer to a query, or the note that it was received, on its way to the asker.
+// Answer is the response to a query, or with Ack the acknowledgement of a query, as it travels to the asker.
 type Answer struct {
 	LTime   uint64
 	Number  uint32
@@ -60,13 +61,13 @@ type Answer struct {
 	Payload []byte
 }
 
-// Reply is one result of a query that this member made. The last one of each query has Done set and nothing else.
+// Reply is one result of a query that this member made. The last Reply of each query has only ID and Done set.
 type Reply struct {
 	ID      QueryID
 	From    string
-	Ack     bool // that member got the query
+	Ack     bool // this Reply only acknowledges that From has received the query
 	Payload []byte
-	Done    bool // no more will come: the time is over
+	Done    bool // the query has ended, and no more replies will come
 }
 
 // ErrQuery is wrapped by the errors of Ask and Respond.
@@ -82,18 +83,19 @@ const (
 	maxQuestions = 512 // others' queries to be answered
 )
 
-// QueryClock returns the Lamport time that the next query will have. Keep it like EventClock.
+// QueryClock returns the Lamport time that the next query will have. A member may store it on disk and restart with it
+// as Config.QueryClock.
 func (n *Node) QueryClock() uint64 { return uint64(n.queries.clock) }
 
-// DefaultQueryTimeout is the time for a query to reach all members and for their answers, with a margin. It grows with
-// the logarithm of their number: Serf's 16 rounds of gossip for each digit.
+// DefaultQueryTimeout returns the time that a query needs to reach all members and that their responses need to return,
+// with a margin. As in Serf, it is 16 gossip intervals for each decimal digit of the number of live members.
 func (n *Node) DefaultQueryTimeout() time.Duration {
 	return n.cfg.GossipInterval * 16 * time.Duration(transmitLimit(1, n.NumAlive()))
 }
 
 // Ask sends a query to the pool, including this member. Output.Replies has the results. It fails with ErrQuery if the
-// query has no name, is not valid or breaks a limit, or if too many are under way. After Leave it fails with ErrLeft.
-// The contents of q must not be changed afterwards.
+// query has no name, is not valid or breaks a limit, or if too many queries are in progress. After Leave it fails with
+// ErrLeft. The contents of q must not be changed afterwards.
 func (n *Node) Ask(now time.Duration, q Query) (QueryID, error) {
 	n.advance(now)
 	defer n.check()
@@ -105,8 +107,8 @@ func (n *Node) Ask(now time.Duration, q Query) (QueryID, error) {
 }
 
 // Respond answers a question. It fails with ErrQuery if the question is unknown, its deadline has passed, or it was
-// answered already. It also fails so if the answer is larger than Config.MaxResponse. The payload must not be changed
-// afterwards.
+// answered already. It also fails with ErrQuery if the answer is larger than Config.MaxResponse. The payload must not
+// be changed afterwards.
 func (n *Node) Respond(now time.Duration, id QueryID, payload []byte) error {
 	n.advance(now)
 	defer n.check()

@@ -21,7 +21,8 @@ func (n *Node) depart(m *member, tagsAt uint64) {
 	n.members.deadlines.start(m, since, next, tagsAt)
 }
 
-// TagPatience is the tag in which a member asks others to forget it sooner if it fails, such as after "15m".
+// TagPatience is the name of a tag by which a member asks to be reaped sooner than Config.ReconnectTimeout if it fails.
+// The tag's value is a duration, such as "15m".
 const TagPatience = "rc_tm"
 
 // reapAfter returns how long this member remembers one that is gone.
@@ -74,19 +75,21 @@ func (n *Node) makeRoom() bool {
 type Absence uint8
 
 const (
-	// Unmet says nothing of the member: this node has just begun, or has no room for all members.
+	// Unmet means that nothing can be concluded about the member: this node has started only recently, or its member
+	// list has reached Config.MaxMembers.
 	Unmet Absence = iota
-	// Unheard counts as failed: a live member would have met this node by now, or acked its probes (Expect). It may be
-	// behind a partition.
+	// Unheard means that the member should count as failed: a live member would have contacted this node by now, or
+	// acked the probes of Node.Expect. The member may be behind a partition.
 	Unheard
-	// Forgotten: the member was pruned, or it failed and did not come back in time.
+	// Forgotten means that the member was pruned, or it failed and did not come back in time.
 	Forgotten
 )
 
-// Absence tells why the named member is not among those of Members.
+// Absence tells why the named member is not in the result of Members.
 func (n *Node) Absence(now time.Duration, name string) Absence { return n.AbsenceOf(now, name, "") }
 
-// AbsenceOf is Absence for the node with an ID. That another node of its name was pruned says nothing about it.
+// AbsenceOf is like Absence, for the node with the given name and ID. It does not report that node as Forgotten merely
+// because another node of the same name was pruned.
 func (n *Node) AbsenceOf(now time.Duration, name, id string) Absence {
 	n.advance(now)
 	age := n.now - n.identity.born

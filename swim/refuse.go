@@ -46,8 +46,9 @@ func (n *Node) onForeign(p *Packet, why error) {
 	}
 }
 
-// TurnAway handles a message from a connection whose sender cannot be in this pool. The member learns nothing from it.
-// A join ends on both sides, here with the given reason.
+// TurnAway takes the place of HandleStream for a message whose sender must not be in this pool. The member merges
+// nothing from the message. If the message is part of a join, the join fails on both sides; a join of this member fails
+// with the error why.
 func (n *Node) TurnAway(now time.Duration, p Packet, why error) {
 	n.advance(now)
 	n.net.inbound = conn{p.Addr, p.Conn}
@@ -57,8 +58,9 @@ func (n *Node) TurnAway(now time.Duration, p Packet, why error) {
 	n.check()
 }
 
-// Expel forgets the members for which out is true, and tells nobody. Config.Refuse has to keep them out. It also
-// forgets the exiles, whose tags are not known.
+// Expel removes the members for which out returns true from the local member list, and tells no other member.
+// Config.Refuse must keep them from returning. If Expel removes any member, it also forgets the reaped members that
+// this member still tries to reconnect to, because their tags are not known.
 func (n *Node) Expel(now time.Duration, out func(*Update) bool) {
 	n.advance(now)
 	n.members.watch.begin(Input{Expelled: true})

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Rejoin looks for all members of Config.Peers that this one has not met again, a few at a time. It joins the first
-// that responds, and goes on with those which that one does not know. Output.Joined has the result of the join.
-// If none responds, it joins whoever has the address of one that is not Lost, because the pool may have been rebuilt.
-// A call during such a search has no effect.
+// Rejoin contacts, a few at a time, the members of Config.Peers that are not in the member list yet. It joins the first
+// peer that responds, and continues with the peers that the joined member does not know. Output.Joined has the result
+// of the join. If no peer responds, Rejoin joins whichever node has the address of a peer that is not Lost, because the
+// pool may have been rebuilt. A call during such a search has no effect.
 func (n *Node) Rejoin(now time.Duration) {
 	n.advance(now)
 	if r := &n.retries; len(r.missing) > 0 && r.batch == 0 {
@@ -24,8 +24,9 @@ func (n *Node) Rejoin(now time.Duration) {
 // ForgetPeers ends the search for the members of Config.Peers. It is for a member that moves to another pool.
 func (n *Node) ForgetPeers() { n.retries.missing = nil }
 
-// AddSeeds makes this member try the addresses now and then, whenever no member has them, for as long as it runs. The
-// parts of a pool that were started during a partition have never met, and meet only that way.
+// AddSeeds adds seeds: addresses that this member retries periodically, for as long as it runs, whenever no known
+// member has them. The parts of a pool that were started during a partition have never met, and only seeds bring them
+// together.
 func (n *Node) AddSeeds(now time.Duration, addrs []netip.AddrPort) {
 	n.advance(now)
 	r := &n.retries
@@ -39,7 +40,7 @@ func (n *Node) AddSeeds(now time.Duration, addrs []netip.AddrPort) {
 	n.check()
 }
 
-// Sought returns the addresses of the seeds, and of the members of Config.Peers that this one still looks for.
+// Sought returns the addresses of the seeds, and of the members of Config.Peers that this member still tries to reach.
 func (n *Node) Sought() (addrs []netip.AddrPort) {
 	for _, t := range slices.Concat(n.retries.seeds, n.retries.missing) {
 		addrs = append(addrs, t.Addr)

@@ -6,7 +6,8 @@ import (
 	"concord/internal/ruleset"
 )
 
-// Rules is a set of protocol rules, which Config.Without switches off. All members of a pool should have the same.
+// Rules is a set of protocol rules, which Config.Without switches off. All members of a pool should switch off the same
+// rules.
 type Rules uint32
 
 // Lifeguard is the former name of Rules.
@@ -15,14 +16,15 @@ type Lifeguard = Rules
 const (
 	// LocalHealth makes a slow member probe more slowly (Lifeguard section IV-A).
 	LocalHealth Rules = 1 << iota
-	// DynamicSuspicion shortens the suspicion timeout from the longest to the shortest with each confirmation
-	// (section IV-B). Without it, the shortest holds from the beginning.
+	// DynamicSuspicion shortens the suspicion timeout from the longest to the shortest with each confirmation (section
+	// IV-B). Without it, the shortest timeout applies from the beginning.
 	DynamicSuspicion
 	// Buddy tells a suspect about the suspicion with the next ping (section IV-C).
 	Buddy
 	// Nacks let helpers of an indirect probe say that they got no answer (section IV-A).
 	Nacks
-	// Guards make the death of a process known at once if its machine refuses connections.
+	// Guards make each member keep connections to a few other members, which it is said to guard. If such a connection
+	// closes and the host refuses a new connection, the death of the process is known at once.
 	Guards
 	// Repeats ping a silent member again within the period, so that lost packets do not make large pools gossip about
 	// false suspicions.
@@ -32,12 +34,12 @@ const (
 	Piggyback
 	// Suspicion gives a silent member time to refute (SWIM section 4.2). Without it, a failed probe is a failure.
 	Suspicion
-	// Rejoin lets a member refute its failure. Without it a failure is final, as in SWIM section 4.2: others ignore all
-	// later claims about the name, and a member that hears of its own failure stops with ErrFailed.
+	// Rejoin lets a member refute its failure. Without it a failure is final, as in SWIM section 4.2: other members
+	// ignore all later claims about the name, and a member that hears of its own failure stops with ErrFailed.
 	Rejoin
-	// TCPPings accompany the indirect probes.
+	// TCPPings make a member also ping its target over TCP when it starts the indirect probes.
 	TCPPings
-	// TCPFallback copies datagrams to TCP if a member responds only there.
+	// TCPFallback copies datagrams to TCP if a member responds only over TCP.
 	TCPFallback
 	// Refusals start a suspicion as soon as the host refuses the TCP ping, before the period is over.
 	Refusals
@@ -47,7 +49,8 @@ const (
 	Hurry
 	// Feedback counts hearing a claim as one transmission of it, in pools of more than 128 members.
 	Feedback
-	// PushPull exchanges state with another member in each Config.PushPullInterval. A join always does.
+	// PushPull exchanges state with another member in each Config.PushPullInterval. A join exchanges state even without
+	// this rule.
 	PushPull
 	// Digests limit push/pull to members that differ. Without them, the whole state goes to a random member.
 	Digests
@@ -59,8 +62,8 @@ const (
 	Pauses
 	// Damping limits how far one round trip moves a coordinate. Without it, coordinates follow Vivaldi's figure 3.
 	Damping
-	// SmoothSuspicion scales the suspicion timeout by log10(n), as Lifeguard does. Without it the factor is that of
-	// the retransmissions, log10(n+1) rounded up, as in SWIM section 5.
+	// SmoothSuspicion scales the suspicion timeout by log10(n) in a pool of n members, as Lifeguard does. Without it
+	// the factor is log10(n+1) rounded up, the same as for retransmissions, as in SWIM section 5.
 	SmoothSuspicion
 
 	// AllRules has every rule.
@@ -78,7 +81,8 @@ var ruleNames = []string{
 
 var ruleSpelling = ruleset.Spelling[Rules]{Names: ruleNames, Extensions: Extensions}
 
-// Needs returns the rules that a single rule builds on. It has no effect if one of them is switched off.
+// Needs returns the rules that r, a single rule, depends on. The rule r has no effect if any of these rules is switched
+// off.
 func (r Rules) Needs() Rules {
 	switch r {
 	case DynamicSuspicion, Buddy, Guards, SmoothSuspicion:
@@ -108,8 +112,8 @@ func (c *Config) gossips() bool { return c.has(ExtraGossip) && c.GossipNodes != 
 // String returns the names of the rules with commas between them, such as "buddy,tcp-pings", or "none".
 func (r Rules) String() string { return ruleSpelling.Format(r, ",", "") }
 
-// ParseRules reads names of rules, in any case, between commas, plus signs or spaces. It also knows "none",
-// "extensions", and the number of a set. Package raft accepts the same spellings. An error wraps ErrConfig.
+// ParseRules parses names of rules, in upper or lower case, separated by commas, plus signs or spaces. It also accepts
+// "none", "extensions", and the numeric value of a set. Package raft accepts the same syntax. An error wraps ErrConfig.
 func ParseRules(text string) (Rules, error) {
 	rules, err := ruleSpelling.Parse(text)
 	if err != nil {
@@ -118,14 +122,14 @@ func ParseRules(text string) (Rules, error) {
 	return rules, nil
 }
 
-// MarshalText returns the String.
+// MarshalText returns the same text as String.
 func (r Rules) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText is ParseRules.
+// UnmarshalText parses text as ParseRules does.
 func (r *Rules) UnmarshalText(text []byte) (err error) {
 	*r, err = ParseRules(string(text))
 	return err
 }
 
-// UnmarshalJSON is ParseRules for a string or a number.
+// UnmarshalJSON parses a JSON string or number as ParseRules does.
 func (r *Rules) UnmarshalJSON(data []byte) error { return ruleset.FromJSON(data, r.UnmarshalText) }

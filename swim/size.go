@@ -93,7 +93,7 @@ func addrBytes(a netip.AddrPort) int {
 	return 2 + 16 + 2
 }
 
-// Size returns the encoded size in bytes, which the codec in wire must not exceed.
+// Size returns the encoded size in bytes, which the codec of package concord/wire/swimwire must not exceed.
 func (u *Update) Size() int {
 	return 2 + uintSize(uint64(u.State)) + stringSize(len(u.Name)) + stringSize(len(u.ID)) + addrBytes(u.Addr) +
 		uintSize(u.Incarnation) + TagsSize(u.Tags) + stringSize(len(u.From)) + uintSize(uint64(u.Age))

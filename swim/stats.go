@@ -13,24 +13,25 @@ type Stats struct {
 	// Alive, Failed and Left are the numbers of members in these states, including this one. Suspects count as alive, and
 	// pruned members as left.
 	Alive, Failed, Left int
-	// Guarded is the number of members to which this one has a connection that would end with them.
+	// Guarded is the number of members to which this member has an open guard connection, so that it would notice their
+	// death at once (see Guards).
 	Guarded int
 
 	Probes         uint64 // probes started
 	ProbesAnswered uint64 // probes that got an ack in time
 	ProbesFailed   uint64 // probes that got no answer by any path
-	IndirectProbes uint64 // probes others were asked for
-	Relayed        uint64 // probes made for others
+	IndirectProbes uint64 // requests for an indirect probe sent to other members
+	Relayed        uint64 // indirect probes made for other members
 	NacksSent      uint64
 	NacksMissed    uint64 // indirect probes that brought neither ack nor nack
-	Suspicions     uint64 // suspicions of members begun here, from own probes or others' claims
-	Deaths         uint64 // members declared dead by this one
-	Refusals       uint64 // those of them whose machines refuse connections
+	Suspicions     uint64 // suspicions begun here, after a local probe or another member's claim
+	Deaths         uint64 // members that this member has declared failed
+	Refusals       uint64 // the part of Deaths in which the member's host refused connections
 	Refutes        uint64 // false claims about this member that it refuted
 	Conflicts      uint64 // claims of another node with a name in use
 	PushPulls      uint64 // full states merged
 	Digests        uint64 // pings with a digest of all that is known
-	DigestsDiffer  uint64 // digests of others that differed from this one's
+	DigestsDiffer  uint64 // received digests that differed from this member's digest
 	PacketsSent    uint64
 	StreamsSent    uint64
 
@@ -41,33 +42,33 @@ type Stats struct {
 	InvalidMessages uint64 // messages of an unknown type, in the wrong place or for another member
 	UnknownAcks     uint64 // acks and nacks that nobody waits for
 	MembersRefused  uint64 // members not taken because of Config.MaxMembers
-	// StrangersRefused are claims about members that Config.Refuse keeps out.
+	// StrangersRefused counts the claims that Config.Refuse has rejected, and the calls of Node.TurnAway.
 	StrangersRefused uint64
 	RelaysRefused    uint64 // indirect probes not made because too many are under way
 	JoinsRefused     uint64 // joins not tried because too many are under way
 	StreamsFailed    uint64 // streams that could not be delivered
 	Stalls           uint64 // times when this node was not driven for longer than a probe interval
-	FallbackAcks     uint64 // probes that only the stream answered
+	FallbackAcks     uint64 // probes that were acknowledged only over TCP
 	Samples          uint64 // round trips that changed this member's coordinate
 	SamplesRefused   uint64 // impossible round trips or coordinates
 
-	CastsDropped     uint64 // events and queries dropped before all transmissions, because too many waited
+	CastsDropped     uint64 // events and queries dropped from a full queue before their last transmission
 	EventsFired      uint64 // by this member
 	EventsDelivered  uint64
 	EventsDuplicate  uint64 // known already
 	EventsOld        uint64 // not delivered: fired before this member began, or too far behind the clock
 	EventsInvalid    uint64
-	EventsOutOfOrder uint64 // delivered although an earlier one of the sender did not come in time
+	EventsOutOfOrder uint64 // delivered although the sender's previous event did not arrive in time
 	QueriesAsked     uint64 // by this member
 	QueriesReceived  uint64 // questions put to this member
 	QueriesDuplicate uint64 // known already
 	QueriesOld       uint64 // too far behind the clock
 	QueriesInvalid   uint64
-	QueriesRefused   uint64 // not put to this member because too many wait for its answer
-	Answers          uint64 // answers and notes of receipt to own queries
+	QueriesRefused   uint64 // not delivered because too many queries await this member's response
+	Answers          uint64 // responses and acknowledgements to this member's queries
 	AnswersDuplicate uint64
-	AnswersLate      uint64 // to queries that are over or unknown
-	AnswersRelayed   uint64 // passed on for others
+	AnswersLate      uint64 // responses to queries that have ended or are unknown
+	AnswersRelayed   uint64 // responses forwarded for other members
 }
 
 // Stats returns the counters and gauges for metrics.

@@ -9,19 +9,21 @@ import (
 type State uint8
 
 const (
-	// StateAlive: answers probes.
+	// StateAlive means that the member responds to probes.
 	StateAlive State = iota + 1
-	// StateSuspect: accused, as after a missed probe; becomes dead unless it refutes in time (SWIM section 4.2).
+	// StateSuspect means that the member is suspected to have failed, for example after a missed probe. It is declared
+	// dead unless it refutes the suspicion in time (SWIM section 4.2).
 	StateSuspect
-	// StateDead: confirmed failed. Shown as "failed".
+	// StateDead means that the member was declared failed. String shows it as "failed".
 	StateDead
-	// StateLeft: left by itself or by force-leave.
+	// StateLeft means that the member has left, by Node.Leave or Node.ForceLeave.
 	StateLeft
-	// StateLeaving: an operator forces it to leave, and it may still refute. Only Member has it, no claim.
+	// StateLeaving means that ForceLeave was called for a live member, which may still refute that. This state appears
+	// only in a Member, and is never gossiped.
 	StateLeaving
 )
 
-// IsLive tells whether a member in this state takes part in the pool, as far as others know.
+// IsLive tells whether a member in this state takes part in the pool, as far as other members know.
 func (s State) IsLive() bool { return s == StateAlive || s == StateSuspect || s == StateLeaving }
 
 // String returns the word that Serf and Consul show for the state.
@@ -41,28 +43,31 @@ func (s State) String() string {
 	return "unknown"
 }
 
-// Update is a claim about a member: the unit of dissemination (SWIM section 4.1). Only overrides decides which of two
-// claims holds.
+// Update is a claim about a member: the unit of dissemination (SWIM section 4.1). Of two claims about one name, the
+// claim with the higher Incarnation wins. At equal incarnations the greater ID wins, and then the later State in the
+// order alive, suspect, dead, left, left with Prune.
 //
 // All nodes of a process share claims by pointers, so a claim is never modified once it is made.
 type Update struct {
 	State       State
-	Prune       bool // StateLeft: forget the member at once (force-leave -prune)
+	Prune       bool // with StateLeft, remove the member at once (force-leave -prune)
 	Name        string
 	ID          string // UUID of the node, "" if unknown
 	Addr        netip.AddrPort
 	Incarnation uint64
-	Tags        map[string]string // nil in a gossiped StateSuspect or StateDead: not told
+	Tags        map[string]string // omitted (nil) when a StateSuspect or StateDead is gossiped
 	From        string            // the author: the suspecting or confirming member
-	// Age is how long ago a dead or left member went. With it, members that learn of it late forget it at the same time as
-	// the others, and none brings it back. In MsgAck it is how long the sender has had other members around it.
+	// Age is how long ago a dead or departed member failed or left. So members that learn of that late reap the member
+	// at the same time as the rest of the pool, and do not bring it back. In the sender's own claim in a MsgAck, Age is
+	// how long the sender has been in a pool with other members.
 	Age time.Duration
 }
 
 // Member is a member of the pool as this node sees it.
 type Member struct {
 	Update
-	Since time.Duration // when it went or its suspicion began, on this node's clock; 0 while it is alive
+	// Since is when the member failed, left or became suspect, on this node's clock. It is 0 while the member is alive.
+	Since time.Duration
 }
 
 // MessageType names a message of the protocol.
@@ -73,68 +78,80 @@ const (
 	MsgPingReq
 	MsgAck
 	MsgNack     // Lifeguard: an indirect probe that got no answer in time
-	MsgPushPull // stream: full state of the sender, wants the receiver's in return
+	MsgPushPull // over a stream: the sender's full state, and a request for the receiver's state
 	MsgPushPullReply
 	MsgGossip  // only piggybacked updates
-	MsgAnswer  // to a query, or the note that it was received
-	MsgBuckets // stream: digests of the sender's state, wants what differs in return
+	MsgAnswer  // the response to a query, or its acknowledgement
+	MsgBuckets // over a stream: digests of the sender's state, and a request for the parts that differ
 )
 
 // Message is what members send one another, in one flat struct. Piggybacked updates travel beside it in a Packet.
 type Message struct {
 	Type MessageType
 	Seq  uint64 // echoed by acks and nacks
-	// MsgPing: the name of the target, so that a stranger at the address does not answer. MsgPingReq: the member to probe.
-	// MsgPushPull, MsgBuckets: the target's name, if any
+	// Target is a member's name. In MsgPing it is the intended receiver, so that another node at the address does not
+	// respond. In MsgPingReq it is the member to probe. In MsgPushPull and MsgBuckets it is the intended receiver, if
+	// the sender knows its name.
 	Target string
-	Addr   netip.AddrPort // MsgPingReq: where. MsgPing with Join: the sender's own address
-	From   string         // sender's name. MsgPing with Join: the target's
-	// MsgPushPull and its reply. In MsgPing, Join asks another node with the sender's ID or name which of them was first.
-	// In MsgAck, Join says that the sender is new; to a node of its name, it also has its own claim in Members.
+	Addr   netip.AddrPort // in MsgPingReq, the target's address; in MsgPing with Join, the sender's address
+	From   string         // the sender's name; but in MsgPing with Join, the target's name
+	// In MsgPushPull and its reply, Members is the sender's member list, and Join tells that the exchange is a join.
+	//
+	// In MsgPing, Join challenges another node that has the sender's ID or name, to find out which of the two was
+	// first. In the MsgAck to such a ping, Join says that the ack's sender is new to the pool. If the ping's From is
+	// the name of the ack's sender, Members has that sender's own claim.
+	//
 	// In MsgPingReq, Members has the claim that the target is to confirm or correct.
 	Join    bool
 	Members []*Update
-	// MsgAnswer: Target is the asker. With Addr, the receiver passes it on to there.
+	// Answer is set in MsgAnswer, where Target is the asker. If Addr is set, the receiver relays the message to Addr.
 	Answer *Answer
-	// Digest is that of the sender's whole knowledge. Some pings have it.
+	// Digest is the digest of the sender's whole state. Only some messages carry it, such as an occasional ping.
 	Digest Digest
-	// Buckets, in MsgBuckets, are digests of the sender's knowledge by bucket of names. In MsgPushPull they are a set of
-	// buckets, a bit for each: Members has those in them, and the reply has the same. None: all.
+	// Buckets divide the member list by the hash of the names. In MsgBuckets, Buckets has a digest of each bucket. In
+	// MsgPushPull, Buckets is a bit set that selects buckets: Members has only the members in these buckets, and so
+	// does the reply. If Buckets is empty, all members are exchanged.
 	Buckets []uint64
-	// Coordinate is the sender's, packed, in the answer to a ping; empty if it keeps none.
+	// Coordinate is the sender's packed network coordinate, in the ack to a ping. It is empty if the sender maintains
+	// no coordinate.
 	Coordinate []byte
-	// Refused, in MsgPingReq, asks the receiver to find out as well whether the target's machine refuses connections. In
-	// MsgNack it says that the machine does.
+	// Refused, in MsgPingReq, asks the receiver to find out as well whether the target's machine refuses connections.
+	// In MsgNack it says that the machine refuses connections.
 	Refused bool
-	// TargetID, in MsgPushPull and MsgBuckets, is the ID of the target, if any. It answers also if it was renamed.
-	// In MsgPing and MsgPingReq it asks for an ack only from the node that has both the name and this ID.
+	// TargetID, in MsgPushPull and MsgBuckets, is the ID of the target, if any. The node with that ID responds even if
+	// it was renamed. In MsgPing and MsgPingReq it asks for an ack only from the node that has both the name and this
+	// ID.
 	TargetID string
 }
 
-// Digest sums up a member's knowledge. Members with the same knowledge have the same digest; the zero value is none.
+// Digest is a hash of a member's state. Members with the same state have the same digest. The zero value means that
+// there is no digest.
 type Digest struct {
-	Members    uint64 // of all members
-	Events     uint64 // of user events of Lamport time EventsFrom and later
-	EventsFrom uint64 // 0: there were none
+	Members    uint64 // hash of the member list
+	Events     uint64 // hash of the user events of Lamport time EventsFrom and later
+	EventsFrom uint64 // 0 if there have been no user events
 }
 
 // Packet is a datagram to, or from, a member: one message with as many piggybacked updates as fit.
 type Packet struct {
 	Addr netip.AddrPort // destination when sent, source when received
-	// the connection that its sender opened. The packet came over it, and the answer goes back over it; 0: none
+	// Conn identifies an inbound connection, which the remote member has opened. A received packet came over that
+	// connection, and the response is sent back over it. Conn is 0 for all other packets.
 	Conn    uint64
 	Message Message
 	Updates []*Update
-	// Clocks are the sender's. Packets carry user events and queries like updates. MsgPushPull and its reply have the
-	// recent user events.
+	// Clocks are the sender's Lamport clocks. Events and Queries are piggybacked like Updates. MsgPushPull and its
+	// reply have the recent user events.
 	Clocks  Clocks
 	Events  []UserEvent
 	Queries []QueryCast
-	// Pool is for the driver, which may name the sender's pool and drop packets of others; 0: none. The core ignores it.
+	// Pool is for the driver, which may set it to an ID of the sender's pool, and drop packets from other pools. 0
+	// means no ID. The Node ignores it.
 	Pool uint64
 }
 
-// Clocks are the latest Lamport times of user events and queries that a member knows; 0: none.
+// Clocks are the latest Lamport times of user events and queries that a member knows. A field is 0 if the member knows
+// no such time.
 type Clocks struct{ Event, Query uint64 }
 
 // EventType names a change of membership, in Serf's words.
@@ -171,40 +188,42 @@ type Event struct {
 	Member Member
 }
 
-// JoinResult answers Node.Join for one address.
+// JoinResult is the outcome of Node.Join for one address.
 type JoinResult struct {
 	Addr netip.AddrPort
 	Err  error
 }
 
-// Output is everything that the core wants done since the last call of Node.Output.
+// Output is everything that the Node has asked its driver to do since the last call of Node.Output.
 type Output struct {
 	// Packets leave as datagrams. They may get lost.
 	Packets []Packet
 	// Streams leave over a connection, because they are large or datagrams get lost: push/pull and the fallback probe.
-	// Node.StreamFailed tells that one could not be delivered.
+	// Node.StreamFailed reports a stream that could not be delivered.
 	Streams []Packet
 	Events  []Event
 	Joined  []JoinResult
-	// UserEvents are those fired anywhere in the pool, each once. Those of one sender come in the order of their Lamport
-	// times, unless one was delayed for long.
+	// UserEvents are the events fired anywhere in the pool, each delivered once. The events of one sender arrive in the
+	// order of their Lamport times, unless an event was delayed for long.
 	UserEvents []UserEvent
-	// Questions are queries that this member is asked.
+	// Questions are the queries that this member has received. Respond to them with Node.Respond.
 	Questions []Question
 	// Replies are the results of this member's own queries.
 	Replies []Reply
-	// Incarnation, when not 0, has to be kept on disk. After a restart the member begins above it.
+	// Incarnation, when not 0, has to be kept on disk. After a restart the member begins with a higher incarnation.
 	Incarnation uint64
-	// Refuted tells that the new Incarnation refutes a claim about this member, so others may have taken it for failed.
+	// Refuted tells that the new Incarnation refutes a claim about this member, so other members may have considered
+	// this member failed.
 	Refuted bool
 	// Probed tells that a ping for this member has arrived, so another member reaches its advertised address.
 	Probed bool
 	// Proofs tells that Prove, Unconfirmed or AbsenceOf may have a new result.
 	Proofs bool
-	// Stop, if not nil, tells why this member must stop: it is the second live node of its ID or its name, or
-	// ErrFailed.
+	// Stop, if not nil, tells why this member must stop: it is a *SameIDError or *SameNameError if another live node
+	// had this member's ID or name first, or ErrFailed.
 	Stop error
-	// Left is set once after Leave, when others have confirmed that they know of the departure.
+	// Left is set once after Leave, when other members have acknowledged the departure, or Config.LeaveTimeout has
+	// passed.
 	Left bool
 	// Notices are log lines for the operator: conflicts of names, refutations, suspicions.
 	Notices []Notice

@@ -11,7 +11,8 @@ import (
 // maxStep is how far one sample may move a coordinate, in seconds, not counting gravity.
 const maxStep = 0.1
 
-// Client keeps the coordinate of one member, and the last coordinates of others. It is not safe for concurrent use.
+// Client keeps the coordinate of one member, and the last coordinates of other members. It is not safe for concurrent
+// use.
 type Client struct {
 	// Undamped makes Update follow Vivaldi's figure 3 and nothing more: no median, no limits, no adjustment and no
 	// gravity. A single liar can then move the coordinate anywhere.
@@ -27,8 +28,9 @@ type Client struct {
 	peers           peers
 }
 
-// NewClient returns a client at the origin. It remembers the coordinates of the last maxPeers members that it heard.
-// rng draws the direction in which it leaves a member at the same place; nil: the seed is 0.
+// NewClient returns a client at the origin. The client remembers the coordinates of the last maxPeers members that were
+// passed to Update. rng draws the direction in which the client moves away from a member with the same coordinate. If
+// rng is nil, the seed is 0.
 func NewClient(rng *prng.Rand, maxPeers int) *Client {
 	if rng == nil {
 		rng = prng.New(0)

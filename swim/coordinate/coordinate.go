@@ -1,16 +1,16 @@
-// Package coordinate gives each member of a pool a place in a space. The distance between two members is about the time
-// of a round trip between them. It has three parts:
+// Package coordinate computes network coordinates: the distance between the coordinates of two members estimates the
+// round-trip time between them. The algorithm has three parts:
 //
 //   - Vivaldi with heights (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004);
 //   - the adjustment term of Lee, Zhang, Sahu and Saha ("On Suitability of Euclidean Embedding for Host-Based Network
 //     Coordinate Systems");
 //   - the latency filter and gravity of Ledlie, Gardner and Seltzer ("Network Coordinates in the Wild", NSDI 2007).
 //
-// The parameters are Serf's. A lie of another member has bounds: Validate refuses impossible values, and limit and
-// maxStep bound how far one sample can move this member.
+// The parameters are Serf's. A member that lies can do only limited harm: Validate rejects impossible values, and
+// Client.Update limits how far one sample can move the local coordinate.
 //
-// The same samples lead to the same bits on every machine. On some machines Go fuses a product with a sum, so a
-// conversion first rounds each product here (mul).
+// The same samples lead to the same bits on every machine. On some machines Go fuses a multiplication with an addition,
+// so this package rounds each product explicitly before adding it.
 package coordinate
 
 import (
@@ -21,7 +21,7 @@ import (
 	"time"
 )
 
-// Parameters of the space and of the algorithm, those of Serf.
+// Parameters of the space and of the algorithm. They have Serf's values.
 const (
 	// Dimensions is the number of dimensions of the space, without the height.
 	Dimensions = 8
@@ -29,7 +29,7 @@ const (
 	MaxError = 1.5
 	// MinHeight is the least height in seconds: no host's access link is faster.
 	MinHeight = 10e-6
-	// MaxRTT is the longest round trip that is believed.
+	// MaxRTT is the longest round trip that Client.Update accepts.
 	MaxRTT = 10 * time.Second
 
 	ce         = 0.25 // how much a sample changes the error: c_e of Vivaldi
@@ -49,15 +49,15 @@ const bound = float64(MaxRTT) / float64(time.Second)
 // ErrCoordinate is wrapped by the errors for a coordinate that no member can have.
 var ErrCoordinate = errors.New("coordinate: out of bounds")
 
-// ErrRTT is wrapped by the error for a round trip that no network makes.
+// ErrRTT is wrapped by the error for a round-trip time that is negative or above MaxRTT.
 var ErrRTT = errors.New("coordinate: bad round trip")
 
-// Coordinate is a place in the space. All but Error is in seconds. JSON shows it as Serf does.
+// Coordinate is a place in the space. All fields except Error are in seconds. JSON shows it as Serf does.
 type Coordinate struct {
 	Vec [Dimensions]float64
 	// Error is the relative error of distances to this coordinate.
 	Error float64
-	// Adjustment corrects distances for what the space cannot show. It may be negative.
+	// Adjustment corrects distances for latencies that a Euclidean space cannot represent. It may be negative.
 	Adjustment float64
 	// Height is the time to the core of the network. It is a part of every distance.
 	Height float64
@@ -125,7 +125,8 @@ func (c *Coordinate) Moved(from *Coordinate) time.Duration {
 // mul is a product that is rounded before anything is added to it.
 func mul(a, b float64) float64 { return float64(a * b) }
 
-// MaxPacked is the largest size in bytes of a packed coordinate. Those of a datacenter have about half of it.
+// MaxPacked is the largest size in bytes of a packed coordinate. Coordinates within one datacenter take about half as
+// many bytes.
 const MaxPacked = 1 + 4*fields
 
 // fields is the number of numbers that a coordinate has.
@@ -146,8 +147,8 @@ func fromNumbers(all [fields]float64) (c Coordinate) {
 	return c
 }
 
-// Pack returns a valid coordinate as members send it: the number of dimensions, and the numbers in microseconds, small
-// ones in fewer bytes. Most packets of a pool at rest carry one.
+// Pack encodes a valid coordinate as members send it: the number of dimensions, and then each value in millionths as a
+// varint. Most packets of an idle pool carry a coordinate.
 func (c *Coordinate) Pack() []byte {
 	b := append(make([]byte, 0, MaxPacked), Dimensions)
 	for _, x := range c.numbers() {

@@ -15,7 +15,7 @@ import (
 	"concord/swim"
 )
 
-// Judge checks each step of one member. Make its Observe the member's swim.Config.Observe.
+// Judge checks each step of one member. Set the member's swim.Config.Observe to the Judge's Observe method.
 type Judge struct {
 	*swimspec.Judge
 	// Violated is called for the first wrong step. If it is nil, Observe panics with the violation.
@@ -196,7 +196,8 @@ func (j *Judge) claimOf(u *swim.Update) swimspec.Claim {
 		Scope: j.scope(u.Name)}
 }
 
-// Settings returns those of the specification for a configuration. They are not Exact.
+// Settings converts a configuration into the settings of the specification. It leaves their field Exact false, with
+// which a judge checks only the precedence of claims and suspicions.
 func Settings(c swim.Config) swimspec.Settings {
 	c = c.WithDefaults()
 	has := func(r swim.Rules) bool { return c.Without&(r|r.Needs()) == 0 }
