@@ -1,13 +1,15 @@
 package gossip
 
-// Authority proves that a command for all members comes from a member that may give it. Such commands are the
-// operations on keys and, for package node, user events. Without an Authority, every member may give them.
+// Authority signs and verifies commands to all members, to prove that they come from an authorized member. Such
+// commands are the operations on keys and, for package node, user events. Without an Authority, every member may issue
+// them.
 type Authority interface {
-	// MaySign is an error if this member may give no commands.
+	// MaySign returns an error if this member may not issue commands.
 	MaySign() error
-	// Sign returns the payload of a command together with the proof.
+	// Sign returns the payload of a command together with its signature.
 	Sign(command string, payload []byte) []byte
-	// Open returns the payload without its proof. It is an error if the proof does not hold.
+	// Open verifies the result of Sign, and returns the payload without its signature. It returns an error if the
+	// signature is not valid.
 	Open(command string, signed []byte) ([]byte, error)
 }
 

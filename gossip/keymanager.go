@@ -26,17 +26,18 @@ type KeyRequest struct {
 
 // KeyResponse is the result of a KeyRequest.
 type KeyResponse struct {
-	// Messages are those of members that refused or had something to say, by name.
+	// Messages has the error or warning of each member that sent one, by member name.
 	Messages map[string]string
 	// NumNodes is the number of members that have not failed. NumResp of them answered, and NumErr refused.
 	NumNodes, NumResp, NumErr int
-	// Keys is how many members have each key, in base64. PrimaryKeys is how many use it. Both are for ListKeys only.
+	// Keys maps each key, in base64, to the number of members that have it. PrimaryKeys maps each key to the number of
+	// members that encrypt with it. Both are filled for ListKeys only.
 	Keys, PrimaryKeys map[string]int
-	// Err says why it failed; nil: every member did it.
+	// Err says why the operation failed. It is nil if every member has carried it out.
 	Err error
 }
 
-// KeyResult ends the request of that number.
+// KeyResult is the final result of the request for which ManageKeys returned ID.
 type KeyResult struct {
 	ID uint64
 	KeyResponse
@@ -69,7 +70,8 @@ type keyAsk struct {
 }
 
 // ManageKeys begins an operation on the keys of all members, including this one. The result is in Output.KeyResults
-// under the number that it returns. It fails if the key is invalid, or if this member does not manage keys.
+// under the number that it returns. It fails if the key is invalid, if too many requests are pending, or if this member
+// may not manage keys (see ErrNotEncrypted, ErrOpen and Authority).
 func (p *Pool) ManageKeys(now time.Duration, req KeyRequest) (uint64, error) {
 	p.now = max(p.now, now)
 	if keyQueries[req.Op] == "" {

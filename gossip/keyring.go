@@ -27,8 +27,8 @@ var (
 	ErrNoKeys = errors.New("no keys present in keyring")
 )
 
-// Keyring has the keys of a pool: the primary one, which seals, and others that open as well. Printed, it shows
-// fingerprints. It is not safe for concurrent use.
+// Keyring has the keys of a pool: the primary key, which encrypts, and further keys. All keys decrypt. Printing a
+// Keyring shows only fingerprints. It is not safe for concurrent use.
 type Keyring struct{ keys []*seal.Key } // the primary key first
 
 // NewKeyring returns a keyring of keys in base64, the primary one first. The error says what is wrong with them.
@@ -58,13 +58,13 @@ func ParseKeyring(data []byte) (*Keyring, error) {
 	return NewKeyring(keys...)
 }
 
-// Marshal is the keyring as a file has it.
+// Marshal returns the content of a keyring file, which ParseKeyring parses.
 func (r *Keyring) Marshal() []byte {
 	data, _ := json.Marshal(r.List()) // strings always encode
 	return append(data, '\n')
 }
 
-// List are the keys in base64, the primary one first.
+// List returns the keys in base64, the primary key first.
 func (r *Keyring) List() []string {
 	out := make([]string, len(r.keys))
 	for i, k := range r.keys {
@@ -73,13 +73,13 @@ func (r *Keyring) List() []string {
 	return out
 }
 
-// Clone returns a copy that changes on its own.
+// Clone returns an independent copy.
 func (r *Keyring) Clone() *Keyring { return &Keyring{slices.Clone(r.keys)} }
 
-// Primary is the key that seals.
+// Primary returns the key that encrypts outgoing messages.
 func (r *Keyring) Primary() *seal.Key { return r.keys[0] }
 
-// Derive returns secrets for a purpose, one of each key, that of the primary one first.
+// Derive derives a secret for the given purpose from each key. The secret of the primary key comes first.
 func (r *Keyring) Derive(purpose string) [][32]byte {
 	out := make([][32]byte, len(r.keys))
 	for i, k := range r.keys {
@@ -92,12 +92,14 @@ func (r *Keyring) index(sum KeySum) int {
 	return slices.IndexFunc(r.keys, func(k *seal.Key) bool { return k.Sum() == sum })
 }
 
-// KeySum names a key without revealing it.
+// KeySum is a hash that identifies a key without revealing it: the result of seal.Key.Sum.
 type KeySum = [32]byte
 
+// Has tells whether the key with the given sum is installed.
 func (r *Keyring) Has(sum KeySum) bool { return r.index(sum) >= 0 }
 
-// Install adds a key that opens messages. If it is there already, nothing changes. It fails with ErrKeyringFull.
+// Install adds a key for decrypting messages. If the key is installed already, nothing changes. Install fails with
+// ErrKeyringFull if the keyring has MaxKeys keys.
 func (r *Keyring) Install(k *seal.Key) error {
 	switch {
 	case r.Has(k.Sum()):
@@ -109,7 +111,7 @@ func (r *Keyring) Install(k *seal.Key) error {
 	return nil
 }
 
-// Use makes an installed key the primary one. It fails with ErrNoSuchKey.
+// Use makes an installed key the primary key. It fails with ErrNoSuchKey if the key is not installed.
 func (r *Keyring) Use(sum KeySum) error {
 	i := r.index(sum)
 	if i < 0 {
@@ -120,7 +122,8 @@ func (r *Keyring) Use(sum KeySum) error {
 	return nil
 }
 
-// Remove takes a key away. If it is not there, nothing changes. It fails with ErrPrimaryKey.
+// Remove removes a key. If the key is not installed, nothing changes. Remove fails with ErrPrimaryKey for the primary
+// key.
 func (r *Keyring) Remove(sum KeySum) error {
 	switch i := r.index(sum); {
 	case i == 0:
@@ -134,5 +137,5 @@ func (r *Keyring) Remove(sum KeySum) error {
 // String shows the fingerprints of the keys.
 func (r *Keyring) String() string { return fmt.Sprint(r.keys) }
 
-// GoString is the same for %#v.
+// GoString returns the same text as String, so that %#v does not print the keys.
 func (r *Keyring) GoString() string { return r.String() }

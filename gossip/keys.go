@@ -14,7 +14,8 @@ import (
 // The answering side of key operations. An internal query comes in, the keyring changes and is written to disk, and
 // only then the answer leaves. keymanager.go has the asking side.
 
-// InternalPrefix begins the names of queries between the members of a pool. Users must not send them.
+// InternalPrefix begins the names of the queries that a Pool sends for its own purposes, such as key operations.
+// Pool.Ask refuses such names.
 const InternalPrefix = "_serf_"
 
 // KeyOp is an operation on keys.
@@ -29,7 +30,7 @@ const (
 
 var keyQueries = map[KeyOp]string{ListKeys: "list-keys", InstallKey: "install-key", UseKey: "use-key", RemoveKey: "remove-key"}
 
-// String is Serf's name of the query for it.
+// String returns Serf's name for the operation's query, such as "list-keys".
 func (o KeyOp) String() string { return keyQueries[o] }
 
 func keyOpOf(query string) (KeyOp, bool) {
@@ -41,11 +42,13 @@ func keyOpOf(query string) (KeyOp, bool) {
 	return 0, false
 }
 
-// Reasons for a member not to touch its keys. The first two are Serf's words.
+// Errors with which a member refuses key operations. ErrNotEncrypted means that the member has no keyring, and has
+// Serf's text.
 var (
 	ErrNotEncrypted = errors.New("No keyring to modify (encryption not enabled)")
 	errNothingToSee = errors.New("Keyring is empty (encryption not enabled)")
-	// ErrOpen: the member accepts or sends plaintext. Anyone who reaches it could then change its keys, or read them.
+	// ErrOpen means that the member accepts or sends plaintext. Anyone who reaches the member could then change its
+	// keys, or read them.
 	ErrOpen = errors.New("keys cannot be managed while unencrypted gossip is accepted or sent: " +
 		"set encrypt_verify_incoming and encrypt_verify_outgoing to true first")
 	errBusyKeys = errors.New("too many key changes are in progress; try again")
@@ -192,8 +195,8 @@ func (o KeyOp) apply(r *Keyring, q *swimwire.KeyQuery) error {
 	return r.Remove(KeySum(q.Sum))
 }
 
-// SetKeyring replaces this member's own keys with those that it has learned outside of gossip. The caller saves them.
-// Changes that are under way are not answered.
+// SetKeyring replaces this member's keys with keys that the caller has obtained outside of gossip. The caller must save
+// the new keyring. Key changes that are pending at this member are dropped without a response.
 func (p *Pool) SetKeyring(r *Keyring) { p.cfg.Keyring, p.keys.changes = r.Clone(), nil }
 
 // changeKeys makes the changes, one after the other, until one has to be written to disk first.
@@ -228,7 +231,7 @@ func (p *Pool) changed(err error) {
 	p.answerKeys(c.id, err)
 }
 
-// KeyringSaved tells that the keyring with that number in Output.SaveKeyrings is on disk, or why it is not.
+// KeyringSaved reports the outcome of the SaveKeyring with the given Seq. err is nil if the keyring is on disk.
 func (p *Pool) KeyringSaved(now time.Duration, seq uint64, err error) {
 	p.now = max(p.now, now)
 	if len(p.keys.changes) == 0 || !p.keys.changes[0].saving || seq != p.keys.saveSeq {

@@ -1,6 +1,6 @@
-// Package gossip is one machine's part in a pool of members: the pure core of package swim, with codec and encryption.
-// The LAN and WAN pools of a node, the gossip-only agent and the simulators all use it. So all of them speak the same
-// bytes.
+// Package gossip implements one member of a gossip pool: it adds a codec and encryption to the pure state machine of
+// package swim. The LAN and WAN pools of a node, the gossip-only agent and the simulators all use this package, so they
+// all have the same wire format.
 package gossip
 
 import (
@@ -22,14 +22,15 @@ import (
 // Config describes a Pool.
 type Config struct {
 	Swim swim.Config
-	// Claims, if not nil, are shared by all pools of a process that one goroutine drives. Memory then has equal claims
-	// only once.
+	// Claims, if not nil, deduplicates decoded claims, so that equal claims are in memory only once. All pools that one
+	// goroutine drives may share it.
 	Claims *swimwire.Claims
 
-	// Keyring encrypts the pool; nil: it is not encrypted. The pool changes it when the cluster's keys are.
+	// Keyring has the keys that encrypt the pool's messages. If it is nil, messages are not encrypted. Key operations
+	// (see Pool.ManageKeys) replace the pool's keyring; Pool.Keyring returns the current keys.
 	Keyring *Keyring
-	// Label keeps pools apart that could reach one another: a message with another label is refused. With a keyring, each
-	// message proves its label.
+	// Label keeps pools apart that could reach one another: a message with another label is refused. With a keyring,
+	// the label of each message is authenticated.
 	Label string
 	// AcceptPlaintext accepts unencrypted messages although there is a keyring: encrypt_verify_incoming = false.
 	AcceptPlaintext bool
@@ -37,29 +38,29 @@ type Config struct {
 	SendPlaintext bool
 	// KeepKeyring makes the driver write each changed keyring to disk (Output.SaveKeyrings) before the pool uses it.
 	KeepKeyring bool
-	// Authority proves who may give commands to all members; nil: all members may.
+	// Authority decides which members may issue commands to all members. If it is nil, every member may.
 	Authority Authority
-	// Random gives the numbers of sessions. In the product it is crypto/rand's Reader. Only a pool with a Keyring needs
-	// it.
+	// Random is the source of the IDs of encryption sessions (see package seal). In production use crypto/rand.Reader.
+	// Only a pool with a Keyring needs it.
 	Random io.Reader
-	// Admit, if not nil, sees each authenticated packet first, and tells whether the pool takes it in. It may call the
-	// pool.
+	// Admit, if not nil, sees each authenticated packet first, and returns whether the pool should process it. Admit
+	// may call the pool's methods.
 	Admit func(p *swim.Packet, stream bool) bool
 }
 
-// Reasons for which Receive drops a message, besides those of package seal and of the codec.
+// Reasons for which Receive drops a message, besides the errors of package seal and of the codec.
 var (
-	// ErrPlaintext: the message is not encrypted, and has to be.
+	// ErrPlaintext means that the message is not encrypted, although this member requires encryption.
 	ErrPlaintext = errors.New("gossip: message is not encrypted, but encryption is configured; " +
 		"give its sender the key, or set encrypt_verify_incoming = false while encryption is rolled in")
-	// ErrNoKeyring: the message is encrypted, and there is no key.
+	// ErrNoKeyring means that the message is encrypted, but this member has no keyring.
 	ErrNoKeyring = errors.New("gossip: message is encrypted, but no key is configured; start this agent with the pool's key (encrypt)")
-	// ErrForm: the message is from a release that this one does not understand.
+	// ErrForm means that the message has an unknown format. It may be from a newer release.
 	ErrForm = errors.New("gossip: message in an unknown format; was it sent by a newer release?")
 )
 
-// Pool is one member's part in a pool. Like the core that it embeds it is a state machine: inputs take the time, and
-// Output has the effects. But its messages are bytes.
+// Pool is one member of a gossip pool. Like the swim.Node that it embeds, it is a pure state machine: input methods
+// take the current time, and Output returns the effects. Unlike a Node, it sends and receives encoded bytes.
 type Pool struct {
 	*swim.Node
 	cfg     Config
@@ -74,13 +75,13 @@ type Pool struct {
 // Send is a message to be sent.
 type Send struct {
 	To      netip.AddrPort
-	Stream  bool   // over a connection; StreamFailed tells of a failure
-	Conn    uint64 // the connection to answer over; 0: one to To
+	Stream  bool   // send over a connection, and report a failure with StreamFailed
+	Conn    uint64 // the inbound connection to respond over; if 0, use a connection to To
 	Payload []byte
 }
 
-// Output is everything that a Pool wants done. Sends has all messages, so Packets and Streams of the embedded core are
-// empty.
+// Output is everything that a Pool wants done. Sends has all messages, so Packets and Streams of the embedded
+// swim.Output are empty.
 type Output struct {
 	swim.Output
 	Sends []Send
@@ -103,13 +104,13 @@ type Dropped struct {
 	WrongKey  uint64 // sealed with a key that is not in the keyring
 	WrongPool uint64 // with another label
 	Forged    uint64 // tampered with, or damaged
-	Replayed  uint64 // received before, or too late to tell
+	Replayed  uint64 // received before, or too old to be checked for a replay
 	Truncated uint64
 	Malformed uint64 // not of this protocol, or of a version that is not understood
 }
 
-// New returns a pool in which only this member is known. An error wraps swim.ErrConfig or seal.ErrConfig. rng is
-// that of swim.New, and may be nil.
+// New returns a pool in which only this member is known. An error wraps swim.ErrConfig or seal.ErrConfig. rng is passed
+// to swim.New, and may be nil.
 func New(cfg Config, rng *prng.Rand, now time.Duration) (*Pool, error) {
 	cfg.Swim = cfg.Swim.WithDefaults()
 	n, err := swim.New(cfg.Swim, rng, now)
@@ -129,13 +130,13 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Pool, error) {
 }
 
 // SetID makes all further packets carry an ID of the pool (swim.Packet.Pool), by which Config.Admit of other members
-// tells pools apart. Unlike a label, members without one still accept it.
+// tells pools apart. Unlike a packet with a label, a packet with an ID is still accepted by members that have no ID.
 func (p *Pool) SetID(id uint64) { p.id = id }
 
-// Keyring are the pool's keys, nil if it is not encrypted.
+// Keyring returns the pool's current keys, or nil if the pool is not encrypted.
 func (p *Pool) Keyring() *Keyring { return p.cfg.Keyring }
 
-// Strict tells whether this member believes only senders that have a key.
+// Strict tells whether this member accepts only encrypted messages.
 func (p *Pool) Strict() bool { return p.cfg.Keyring != nil && !p.cfg.AcceptPlaintext }
 
 // Encrypted tells whether this member encrypts its messages.
@@ -150,7 +151,8 @@ func (p *Pool) Tick(now time.Duration) {
 	p.Node.Tick(now)
 }
 
-// Ask sends a user's query to the pool, as the core does. It refuses the names of internal queries with swim.ErrQuery.
+// Ask sends a user's query to the pool, as swim.Node.Ask does. It refuses the names of internal queries with
+// swim.ErrQuery.
 func (p *Pool) Ask(now time.Duration, q swim.Query) (swim.QueryID, error) {
 	if strings.HasPrefix(q.Name, InternalPrefix) {
 		return swim.QueryID{}, fmt.Errorf("%w: Queries cannot contain the '%s' prefix", swim.ErrQuery, InternalPrefix)
@@ -158,13 +160,14 @@ func (p *Pool) Ask(now time.Duration, q swim.Query) (swim.QueryID, error) {
 	return p.Node.Ask(now, q)
 }
 
-// Receive takes in a datagram from an address. With stream it takes a message from a connection that this member
-// opened. The error says why the message was dropped.
+// Receive takes in a datagram from an address. If stream is true, data is instead a message from a connection that this
+// member opened. The error says why the message was dropped.
 func (p *Pool) Receive(now time.Duration, from netip.AddrPort, stream bool, data []byte) error {
 	return p.ReceiveOver(now, from, 0, stream, data)
 }
 
-// ReceiveOver is Receive for a message from a connection that its sender opened, which conn names.
+// ReceiveOver is like Receive, for a message from a connection that the sender has opened. conn identifies that
+// connection, and responses have it in Send.Conn.
 func (p *Pool) ReceiveOver(now time.Duration, from netip.AddrPort, conn uint64, stream bool, data []byte) error {
 	p.now = max(p.now, now)
 	packet, err := p.open(stream, data)
@@ -220,7 +223,8 @@ func kindOf(stream bool) seal.Kind {
 	return seal.Datagram
 }
 
-// SealSecret seals a message to another member that does not travel by gossip. It fails with ErrNotEncrypted.
+// SealSecret encrypts data for another member, to be sent by other means than gossip. It fails with ErrNotEncrypted if
+// the pool has no keyring.
 func (p *Pool) SealSecret(data []byte) ([]byte, error) {
 	if p.cfg.Keyring == nil {
 		return nil, ErrNotEncrypted
@@ -228,7 +232,8 @@ func (p *Pool) SealSecret(data []byte) ([]byte, error) {
 	return p.sealer.Seal(nil, p.cfg.Keyring.Primary(), seal.Secret, data)
 }
 
-// OpenSecret opens, once, what a member sealed with SealSecret.
+// OpenSecret decrypts data that a member has encrypted with SealSecret. It refuses the same data a second time, as a
+// replay.
 func (p *Pool) OpenSecret(data []byte) ([]byte, error) {
 	if p.cfg.Keyring == nil {
 		return nil, ErrNotEncrypted
@@ -236,8 +241,10 @@ func (p *Pool) OpenSecret(data []byte) ([]byte, error) {
 	return p.sealer.Open(p.cfg.Keyring.keys, seal.Secret, data)
 }
 
-// NewSessions begins to number messages from the start. Call it when this machine may have been set back to an earlier
-// state of its memory. Others refuse messages with used numbers, and sealing with them would reveal the key.
+// NewSessions starts new encryption sessions, whose messages are numbered from the start. Call it when this machine's
+// memory may have been rolled back, as by restoring the snapshot of a virtual machine. Otherwise this member would
+// reuse message numbers: other members reject such messages as replays, and encrypting with a used number would reveal
+// the key.
 func (p *Pool) NewSessions() error {
 	if p.cfg.Keyring == nil {
 		return nil
@@ -261,7 +268,7 @@ func (d *Dropped) count(err error) {
 	*reason++
 }
 
-// ByReason are the counters by names for metrics.
+// ByReason returns the counters, keyed by the names that metrics use for the reasons.
 func (d Dropped) ByReason() map[string]uint64 {
 	return map[string]uint64{"plaintext": d.Plaintext, "no_keyring": d.NoKeyring, "wrong_key": d.WrongKey, "wrong_label": d.WrongPool,
 		"forged": d.Forged, "replayed": d.Replayed, "truncated": d.Truncated, "malformed": d.Malformed}

@@ -2,12 +2,12 @@
 // [Runner.Call] joins, leaves or reads the pool, and Options.OnOutput reports events.
 //
 // By default the runner has its own sockets, with datagrams and connections at one address. At rest it then has two
-// goroutines. One is the loop, which waits for datagrams and for the pool's next deadline in one system call. The other
-// waits for connections. Each open connection has two more, and is closed after two idle seconds, unless it guards a
-// member.
+// goroutines. The first is the loop, which waits for datagrams and for the pool's next deadline in one system call. The
+// second accepts connections. Each open connection has two more goroutines. A connection is closed after 2 s without a
+// message, or after 150 s with Options.Guards.
 //
-// With Options.Transport it runs on any transport.Endpoint: your own, one in memory, or one that it shares with the
-// Raft driver (transport.Share).
+// With Options.Transport the runner uses any transport.Endpoint: your own, an in-memory endpoint, or an endpoint that
+// it shares with the Raft driver (transport.Share).
 package runner
 
 import (
@@ -42,18 +42,19 @@ var ErrStopped = errors.New("gossip: the pool is closed")
 type Options struct {
 	// Listen is the address for datagrams and connections. With port 0 the runner takes a port that is free for both.
 	Listen netip.AddrPort
-	// Transport takes the place of Listen. Its address must be an IP address and a port, and becomes that of the member.
-	// The runner starts it and closes it, even if Start fails.
+	// Transport takes the place of Listen. Its address must be an IP address and a port, and becomes the member's
+	// address. The runner starts the transport and closes it, even if Start fails.
 	Transport transport.Endpoint
-	// Log gets the pool's notices; nil: they are dropped.
+	// Log gets the pool's notices. If Log is nil, they are dropped.
 	Log hclog.Logger
 	// Seed is the seed of the pool's randomness.
 	Seed uint64
-	// Guards keep connections to a few other members, so that the death of a process is known at once (swim.Guards). That
-	// costs a dozen goroutines. With a Transport it helps only if that sends Refused events.
+	// Guards keep connections to a few other members, so that the death of a process is known at once (swim.Guards).
+	// That costs a dozen goroutines. With Options.Transport, guards help only if the transport reports
+	// transport.Refused events.
 	Guards bool
-	// OnOutput is called by the loop with the pool's output, after its messages were sent. It must not block. It must not
-	// wait for a Call either, because the loop itself would have to answer that.
+	// OnOutput is called by the loop with the pool's output, after its messages were sent. It must not block. It must
+	// not wait for a Call either, because the loop itself would have to run that Call.
 	OnOutput func(*gossip.Output)
 }
 
@@ -61,7 +62,7 @@ type Options struct {
 type Stats struct {
 	Datagrams udp.Stats
 	Streams   tcp.Stats
-	// Malformed are messages that the pool did not accept: gossip.Dropped has the reasons.
+	// Malformed counts the messages that the pool did not accept: gossip.Dropped has the reasons.
 	Malformed uint64
 }
 
@@ -106,13 +107,14 @@ type Runner struct {
 	log       *loglimit.Log // for lines that strangers can cause
 }
 
-// Start opens the sockets, or takes the transport, and runs a pool. If cfg.Swim.Addr, the address to tell others, is
-// not set, it is the one that the runner listens at.
+// Start opens the sockets, or takes the transport, and runs a pool. If cfg.Swim.Addr, the advertised address, is not
+// set, Start uses the address that the runner listens at.
 //
 // If cfg.Swim.ID is not set, Start derives it from the name and that address. So the pool refuses a second live member
 // of one name: its join fails, and Output.Stop has a swim.SameNameError. Close the runner then. A member may restart
-// under its name at any address. If it has moved and its old host is silent, its join takes about a second longer. If
-// it joins nobody then, but is joined, the pool first reports it as failed. A stored ID of your own avoids that.
+// under its name at any address. If the member has moved and its old host is silent, its join takes about a second
+// longer. If such a member does not call Join itself, but another member joins it, the pool first reports it as failed.
+// To avoid that, set cfg.Swim.ID to an ID that you store across restarts.
 func Start(cfg gossip.Config, opts Options) (*Runner, error) {
 	if opts.Log == nil {
 		opts.Log = hclog.NewNullLogger()
@@ -192,7 +194,7 @@ func (r *Runner) closeSockets() (err error) {
 	return errors.Join(err, r.transport.Close())
 }
 
-// Close ends the pool without leaving, and waits until nothing of it runs any more.
+// Close stops the member without leaving the pool, and waits until its goroutines have exited.
 func (r *Runner) Close() error {
 	r.closing.Do(func() {
 		close(r.stop)
@@ -213,8 +215,8 @@ func (r *Runner) Stats() Stats {
 	return Stats{Datagrams: r.socket.Stats(), Streams: r.conns.Stats(), Malformed: r.malformed.Load()}
 }
 
-// Call makes the loop run f with the pool, and returns when it has. It fails with ErrStopped, or when ctx ends. Then f
-// has not run, and will not.
+// Call makes the loop run f with the pool, and returns when f has returned. It fails with ErrStopped if the runner is
+// closed, or with the error of ctx. After an error f has not run, and will not.
 func (r *Runner) Call(ctx context.Context, f func(now time.Duration, p *gossip.Pool)) error {
 	done := make(chan struct{})
 	var claimed atomic.Bool // set by the goroutine that runs f or gives it up
