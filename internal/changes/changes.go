@@ -24,12 +24,26 @@ const (
 	firstForHalves = 7
 
 	noNotes = "There are none."
+	// checklist, followed by a release's number, is the heading of the notes that need an action before the upgrade.
+	checklist = "#### Before you upgrade to concord."
 )
 
+// guides are the pages with upgrade notes. A note keeps its script when it moves to the page on older releases.
+var guides = []string{"docs/guides/upgrade.md", "docs/guides/upgrade-older.md"}
+
+// topics are the headings that group the notes of a release. Any other heading counts as a note and needs a script,
+// so that no change can be announced by a heading alone.
+var topics = []string{
+	"Breaks", "Servers and snapshots", "Configuration and TLS", "Services, health checks and DNS",
+	"ACLs and intentions", "Keys and locks", "The mesh: certificates and peers", "The mesh: gateways",
+	"The mesh: proxies", "Go libraries", "Research tools",
+}
+
 var (
-	mark    = regexp.MustCompile(`<!-- ([\w-]+\.sh) -->`)
+	mark    = regexp.MustCompile(`<!-- ([\w-]+\.sh)( corrects a wrong result)? -->`)
 	comment = regexp.MustCompile(`<!--.*?-->`)
-	claim   = regexp.MustCompile(`\*\*Corrects a wrong result:\*\* [^|]*\w`)
+	// former matches the sentence in which a correction tells its reader the wrong result.
+	former  = regexp.MustCompile(`\bPreviously, [^|.]*\w`)
 	broken  = regexp.MustCompile(`\*\*Break:\*\* [^|]*\w`)
 	release = regexp.MustCompile(`^(?:## |### Changes in )concord\.(\d+)(?: \(.*\))?$`)
 
@@ -45,11 +59,14 @@ var (
 // Read returns the scripts by their file names, and all that is wrong with the marks.
 func Read(repository fs.FS) (map[string]Script, error) {
 	changelog, err1 := fs.ReadFile(repository, "CHANGELOG.md")
-	guide, err2 := fs.ReadFile(repository, "docs/guides/upgrade.md")
-	files, err3 := fs.Glob(repository, Folder+"/*")
-	r := reader{files: files, scripts: map[string]Script{}, named: map[mention]bool{}, problems: []error{err1, err2, err3}}
+	files, err2 := fs.Glob(repository, Folder+"/*")
+	r := reader{files: files, scripts: map[string]Script{}, named: map[mention]bool{}, problems: []error{err1, err2}}
 	r.readChangelog(string(changelog))
-	r.readGuide(string(guide))
+	for _, page := range guides {
+		text, err := fs.ReadFile(repository, page)
+		r.problems = append(r.problems, err)
+		r.readGuide(page, string(text))
+	}
 	for _, file := range files {
 		text, err := fs.ReadFile(repository, file)
 		r.problems = append(r.problems, err)
@@ -116,11 +133,11 @@ func (r *reader) readChangelog(text string) {
 	}
 }
 
-// readGuide takes all that follows the heading of a release for its notes, also further headings.
-func (r *reader) readGuide(text string) {
+// readGuide takes all that follows the heading of a release for its notes, except for the known headings.
+func (r *reader) readGuide(page, text string) {
 	_, notes, found := strings.Cut(text, "\n"+underNotes+"\n")
 	if !found {
-		r.refuse("Upgrade notes", "the upgrade guide lacks this section")
+		r.refuse("Upgrade notes", page+" lacks this section")
 	}
 	number := 0
 	for _, block := range blocks(notes) {
@@ -129,10 +146,16 @@ func (r *reader) readGuide(text string) {
 			number = n
 		case number == 0:
 			r.refuse(block, `put this under "Changes in concord.N"`)
-		case number >= firstForNotes && block != noNotes && !tableHead.MatchString(block):
+		case number >= firstForNotes && block != noNotes && !tableHead.MatchString(block) && !groups(block, number):
 			r.add(block, number, underNotes)
 		}
 	}
+}
+
+// groups reports whether a block is one of the headings that may group the notes of the release with that number.
+func groups(block string, number int) bool {
+	topic, found := strings.CutPrefix(block, "#### ")
+	return found && slices.Contains(topics, topic) || block == fmt.Sprint(checklist, number)
 }
 
 func (r *reader) add(block string, number int, section string) {
@@ -140,15 +163,10 @@ func (r *reader) add(block string, number int, section string) {
 	if len(marks) == 0 && strings.TrimSpace(visible) != "" {
 		r.refuse(block, "end this with <!-- NAME.sh -->, and put that script into "+Folder)
 	}
-	script := Script{Before: before(number)}
-	if broken.MatchString(visible) {
-		script.Kind = Break
-	} else if section == underNotes && claim.MatchString(visible) {
-		script.Kind = Correction
-	}
-	script.BothHalves = script.Kind != Compatible && number >= firstForHalves
 	for _, m := range marks {
-		name := m[1]
+		name, corrects := m[1], m[2] != ""
+		script := Script{Before: before(number), Kind: r.kind(visible, section, corrects)}
+		script.BothHalves = script.Kind != Compatible && number >= firstForHalves
 		r.named[mention{name, script.Before, section}] = true
 		if !slices.Contains(r.files, path.Join(Folder, name)) {
 			r.refuse(name, "there is no such script in "+Folder)
@@ -158,6 +176,24 @@ func (r *reader) add(block string, number int, section string) {
 			r.scripts[name] = script
 		}
 	}
+}
+
+// kind returns what a line or note claims. corrects is whether its mark claims a correction.
+func (r *reader) kind(visible, section string, corrects bool) Kind {
+	isBreak := broken.MatchString(visible)
+	switch {
+	case !corrects && isBreak:
+		return Break
+	case !corrects:
+		return Compatible
+	case isBreak:
+		r.refuse(visible, "a note is either a break or a correction")
+	case section != underNotes:
+		r.refuse(visible, `a correction belongs in the upgrade notes, and not under "Changed"`)
+	case !former.MatchString(visible):
+		r.refuse(visible, `name the wrong result, in a sentence that begins with "Previously,"`)
+	}
+	return Correction
 }
 
 // before is the name of the release before the one with a number.

@@ -14,7 +14,9 @@ func TestRead(t *testing.T) {
 		six      = "### Changes in concord.6\n\n"
 		changed  = "## concord.6 (unreleased)\n\n### Changed\n\n"
 		table    = "| if you have | what to do |\n|---|---|\n"
-		corrects = "**Corrects a wrong\nresult:** it lost a key."
+		claim    = " <!-- a.sh corrects a wrong result -->"
+		corrects = "Write the key again. Previously,\nit was lost." + claim
+		unnamed  = "name the wrong result"
 		breaks   = "**Break:** it refuses a token."
 		seven    = "### Changes in concord.7\n\n"
 		line7    = "## concord.7\n### Changed\n- " + breaks + a
@@ -25,7 +27,7 @@ func TestRead(t *testing.T) {
 	holds, fails := Script{Before: "concord.5"}, Script{Before: "concord.5", Kind: Correction}
 	for name, x := range map[string]struct {
 		changelog, notes string
-		script           string
+		older, script    string
 		want             Script
 		problem          string
 	}{
@@ -33,10 +35,10 @@ func TestRead(t *testing.T) {
 		"a bare line":        {changelog: changed + "- One." + a + "\n- Bare.", problem: unmarked},
 		"a line of 5":        {changelog: "## concord.5\n### Changed\n- Bare.", problem: unmarked},
 		"a line of 4":        {changelog: changed + "- One." + a + "\n## concord.4\n### Changed\n- Bare.", want: holds},
-		"a line's claim":     {changelog: changed + "- " + corrects + a, want: holds},
+		"a line's claim":     {changelog: changed + "- " + corrects, problem: "belongs in the upgrade notes"},
 		"no notes":           {changelog: changed + "- One." + a, notes: six + noNotes, want: holds},
 		"a line and a note":  {changelog: changed + "- One." + a, notes: six + "One." + a, want: holds},
-		"a line and a claim": {changelog: changed + "- One." + a, notes: six + corrects + a, problem: "their label"},
+		"a line and a claim": {changelog: changed + "- One." + a, notes: six + corrects, problem: "their label"},
 
 		"a row":               {notes: six + table + "| x | y" + a + " |", want: holds},
 		"a note of 5":         {notes: six + "One." + a + "\n### Changes in concord.5\nBare.", want: holds},
@@ -53,18 +55,32 @@ func TestRead(t *testing.T) {
 		"before the releases": {notes: "Bare.\n" + six + "One." + a, problem: "put this under"},
 		"a later release":     {notes: "### Changes in concord.10\nBare.\n" + six + "One." + a, problem: unmarked},
 
-		"a claim":            {notes: six + corrects + a, want: fails},
-		"a released claim":   {notes: "### Changes in concord.7\n" + noNotes + "\n" + six + corrects + a, want: fails},
-		"a hidden claim":     {notes: six + "One. <!-- " + corrects + " -->" + a, want: holds},
-		"an empty claim":     {notes: six + table + "| **Corrects a wrong result:** | y" + a + " |", want: holds},
-		"a missing script":   {notes: six + "One. <!-- b.sh -->" + a, problem: `"b.sh": there is no such script`},
-		"a script left over": {notes: six + noNotes, problem: "no line or note names"},
-		"two releases":       {notes: "### Changes in concord.7\nOne." + a + "\n" + six + "One." + a, problem: "their release"},
+		"a topic":             {notes: six + "#### Keys and locks\n- One." + a, want: holds},
+		"a topic's bare note": {notes: six + "One." + a + "\n#### Keys and locks\nBare.", problem: unmarked},
+		"a note as a topic":   {notes: six + "#### Keys and locks are Bare.\n- One." + a, problem: unmarked},
+		"a topic as a note":   {notes: six + "One." + a + "\n\nKeys and locks", problem: "end this with"},
+		"a checklist":         {notes: six + checklist + "6\n1. " + corrects, want: fails},
+		"a bare checklist":    {notes: six + checklist + "6\n1. One." + a + "\n2. Bare.", problem: unmarked},
+		"another's checklist": {notes: six + checklist + "7\n1. One." + a, problem: "end this with"},
+		"a moved note":        {older: six + corrects, want: fails},
+		"a moved bare note":   {notes: six + "One." + a, older: six + "Bare.", problem: unmarked},
 
-		"both halves":         {notes: seven + corrects + a, script: halves, want: Script{"concord.6", Correction, true}},
-		"no first half":       {notes: seven + corrects + a, script: "right true", problem: `with "wrong"`},
-		"no second half":      {notes: seven + corrects + a, script: "wrong true", problem: "add the second half"},
-		"a half in a comment": {notes: seven + corrects + a, script: "wrong true\n# right true", problem: "second half"},
+		"a claim":             {notes: six + corrects, want: fails},
+		"a released claim":    {notes: "### Changes in concord.7\n" + noNotes + "\n" + six + corrects, want: fails},
+		"a hidden claim":      {notes: six + "One. <!-- Previously, it was lost. -->" + claim, problem: unnamed},
+		"a bare claim":        {notes: six + "One." + claim, problem: unnamed},
+		"an empty sentence":   {notes: six + "Previously, . One." + claim, problem: unnamed},
+		"a result, no claim":  {notes: six + "Previously, it was lost." + a, want: holds},
+		"a claim and a break": {notes: six + breaks + " " + corrects, problem: "either a break or"},
+		"an empty claim":      {notes: six + table + "| Previously, | y" + claim + " |", problem: unnamed},
+		"a missing script":    {notes: six + "One. <!-- b.sh -->" + a, problem: `"b.sh": there is no such script`},
+		"a script left over":  {notes: six + noNotes, problem: "no line or note names"},
+		"two releases":        {notes: "### Changes in concord.7\nOne." + a + "\n" + six + "One." + a, problem: "their release"},
+
+		"both halves":         {notes: seven + corrects, script: halves, want: Script{"concord.6", Correction, true}},
+		"no first half":       {notes: seven + corrects, script: "right true", problem: `with "wrong"`},
+		"no second half":      {notes: seven + corrects, script: "wrong true", problem: "add the second half"},
+		"a half in a comment": {notes: seven + corrects, script: "wrong true\n# right true", problem: "second half"},
 		"no claim, no halves": {notes: seven + "One." + a, want: Script{Before: "concord.6"}},
 
 		"a break": {changelog: line7 + security, notes: seven + breaks + a, script: halves,
@@ -80,12 +96,13 @@ func TestRead(t *testing.T) {
 		"a break without a line": {changelog: "## concord.7" + security, notes: seven + breaks + a, script: halves,
 			problem: "needs both"},
 		"a break without a note": {changelog: line7 + security, script: halves, problem: "needs both"},
-		"a break as a correction": {changelog: line7 + security, notes: seven + corrects + a, script: halves,
+		"a break as a correction": {changelog: line7 + security, notes: seven + corrects, script: halves,
 			problem: "their label"},
 	} {
 		scripts, err := Read(fstest.MapFS{"CHANGELOG.md": {Data: []byte(x.changelog)},
-			Folder + "/a.sh":         {Data: []byte(x.script)},
-			"docs/guides/upgrade.md": {Data: []byte("# Upgrade\n\n## Upgrade notes\n" + x.notes)}})
+			Folder + "/a.sh":               {Data: []byte(x.script)},
+			"docs/guides/upgrade.md":       {Data: []byte("# Upgrade\n\n## Upgrade notes\n" + x.notes)},
+			"docs/guides/upgrade-older.md": {Data: []byte("# Older\n\n## Upgrade notes\n" + x.older)}})
 		if x.problem != "" {
 			require.ErrorContains(t, err, x.problem, name)
 			continue
@@ -94,7 +111,7 @@ func TestRead(t *testing.T) {
 		require.Equal(t, map[string]Script{"a.sh": x.want}, scripts, name)
 	}
 	_, err := Read(fstest.MapFS{"CHANGELOG.md": {}, "docs/guides/upgrade.md": {Data: []byte("\n## Notes\n")}})
-	require.ErrorContains(t, err, "lacks this section")
+	require.ErrorContains(t, err, "upgrade.md lacks this section")
 }
 
 func TestJudge(t *testing.T) {
