@@ -1161,7 +1161,7 @@
   section: The service mesh
   subject: a `Required` extension that fits no listener of its direction
   consul: is skipped
-  concord: fails, unless that direction has no listener, or it is a Lua script or Wasm plugin for [another protocol](guides/mesh.md#routing-and-traffic-splitting), in `proxy-defaults` or for upstreams
+  concord: fails, unless that direction has no listener, or it is a Lua script or Wasm plugin for [another protocol](guides/mesh.md#envoy-extensions), in `proxy-defaults` or for upstreams
   reason: traffic would pass unchecked
 
 - id: destination-port
