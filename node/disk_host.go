@@ -49,14 +49,15 @@ func (s *server) tickDisks(now time.Duration) {
 
 // diskFacts returns the facts for one input. They are valid until the next call of diskFacts or members.
 func (s *server) diskFacts() *disks.Facts {
-	cfg, f := &s.n.cfg, &s.facts
+	cfg, f, leader := &s.n.cfg, &s.facts, s.checkups.of(s.leader)
 	*f = disks.Facts{Now: s.n.now, Leads: s.leads(), Term: s.term, Raft: s.raft.Status(), Terms: s.raft,
 		Answering: f.Answering[:0], Config: s.config, Members: s.members(), Applied: s.applied,
 		Writing: len(s.log.Pending) > 0, Stateless: s.repair.IsStateless(), Disk: s.space.Disk(),
 		Refusing: s.space.IsRefusing(), RunningOut: s.space.IsRunningOut(s.committedBytes),
 		Shortfall: s.space.Shortfall(), LogMemory: int64(s.raft.LogMemory()),
 		Leader: disks.Leader{ID: s.leader, Level: s.levelOf(s.leader), HasAddress: s.leaderAddr() != "",
-			Heard: s.hasLeader(), Stuck: s.reportedTrouble(s.checkups.of(s.leader)).IsStuck()},
+			Heard: s.hasLeader(), Stuck: s.reportedTrouble(leader).IsStuck(),
+			NeedsThis: slices.Contains(leader.condition.Needs, string(cfg.Raft.ID))},
 		Settings: disks.Settings{TrailingLogs: cfg.TrailingLogs, ElectionTimeout: cfg.Raft.ElectionTimeout,
 			CheckupInterval: checkupInterval, SetAside: cfg.SetAside, SpareState: cfg.SpareState}}
 	for _, follower := range f.Raft.Followers {
@@ -76,7 +77,7 @@ func (s *server) members() disks.Members {
 			Asked: p.asked, Missed: p.missed, Responds: p.responds(s.n.now), Steady: p.heard > p.since, Answered: p.answered,
 			Damaged: p.condition.Damaged, Verification: p.condition.Verification,
 			Wait: max(p.condition.DiskWait, p.condition.ApplyWait), Match: p.match, Owes: p.owes,
-			Behind: p.cutOff || s.isAiling(p), Exhausted: disks.IsExhausted(p.condition.Space)})
+			Behind: p.cutOff || p.stalled || s.isAiling(p), Exhausted: disks.IsExhausted(p.condition.Space)})
 	}
 	s.facts.Members = members
 	return members

@@ -11,6 +11,7 @@ import (
 	"concord/catalog"
 	"concord/catalog/level"
 	"concord/node/disks"
+	"concord/raft"
 	"concord/wire"
 )
 
@@ -237,4 +238,26 @@ func TestReplayUsesUpNoRoomOfTheWritesThatGoOn(t *testing.T) {
 	}
 	c.pass(2 * checkupInterval)
 	require.Empty(t, c.boss().put("a").Err)
+}
+
+// The full follower's own checkups show a quorum without it, because the third server responds and has all commits.
+func TestAFullFollowerTakesTheEntriesThatTheLeaderNeedsItFor(t *testing.T) {
+	t.Parallel()
+	for name, lost := range map[string]func(m *raft.Message, third raft.ID) bool{
+		"the third server's responses are lost": func(m *raft.Message, third raft.ID) bool { return m.From == third },
+		"the third server gets no entries":      func(m *raft.Message, third raft.ID) bool { return m.To == third && len(m.Entries) > 0 },
+	} {
+		c := newCluster(t, 3, 0)
+		leader := c.boss()
+		full, third := c.besides(leader)[0], c.besides(leader)[1]
+		c.leaveRoom(someRoom, c.hosts...)
+		full.measure(-wire.Margin(testDisk)-testReserve/2-1, 0)
+		index := leader.put("a").Result.Index
+		require.Less(t, full.server.raft.Status().LastIndex, index, "the other servers commit without it")
+
+		c.onRaftMessage(func(_ *host, m *raft.Message, _ func()) bool { return lost(m, third.cfg.Raft.ID) })
+		begun := c.now
+		require.Equal(t, wire.OK, leader.put("b").Code, name)
+		require.Less(t, c.now-begun, disks.SpaceRetry, name)
+	}
 }

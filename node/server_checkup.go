@@ -43,6 +43,8 @@ type checkup struct {
 	// Only a leader knows these: it has lacked the entry after match since owes; 0: it lacks none.
 	match uint64
 	owes  time.Duration
+	// stalled tells that its responses to Raft have ended, or acknowledge no entries.
+	stalled bool
 	// tooSmall is its disk, if that has had no room for a snapshot since it last took an entry.
 	tooSmall *wire.Space
 	// barrier is the first entry since this leader has seen it leave; 0: there is none.
@@ -96,7 +98,7 @@ func (k *checkups) lead(leadership) {
 
 func (k *checkups) follow() {
 	for _, p := range k.peers {
-		p.owes, p.barrier, p.tooSmall = 0, 0, nil
+		p.owes, p.barrier, p.tooSmall, p.stalled = 0, 0, nil, false
 	}
 }
 
@@ -115,6 +117,7 @@ func (k *checkups) tick() {
 		if p.noteMatch(now, f.Match, f.Match < st.LastIndex && s.answers(f)); s.answers(f) && (wary || s.isAiling(p)) {
 			k.ask(f.ID)
 		}
+		p.stalled = !s.answers(f) || s.troubleOf(f).IsStuck()
 	}
 	for _, v := range s.config.Servers {
 		if now-k.of(v.ID).asked >= checkupInterval {
@@ -228,8 +231,12 @@ func (s *server) condition() *wire.Condition {
 	c.Space, c.LogEnd = s.n.Space(), s.reportedLogEnd()
 	c.PendingConfig = s.pendingConfig()
 	for _, v := range s.config.Servers {
-		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
+		p := s.checkups.peers[v.ID]
+		if p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))
+		}
+		if p != nil && p.condition.Space != nil && s.leads() && s.members().Needs(v.ID) {
+			c.Needs = append(c.Needs, string(v.ID))
 		}
 	}
 	return c

@@ -300,6 +300,8 @@ type Condition struct {
 	PendingConfig uint64
 	// LacksRoom tells that a snapshot has just found no room on its disk, so that it ignores snapshots for now.
 	LacksRoom bool
+	// Needs has the IDs of the followers with measured disks without which this leader can commit nothing.
+	Needs []string
 }
 
 // LogEnd is the last entry of a server's Raft log.

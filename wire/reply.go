@@ -80,6 +80,8 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Uint64(&s.PendingConfig)
 	c.Rare()
 	c.Bool(&s.LacksRoom)
+	c.Rare()
+	c.Strings(&s.Needs)
 }
 
 func (e *LogEnd) Fields(c *field.Coder) {

@@ -138,7 +138,7 @@ func (c *Compaction) Shrink(f *Facts) (effects []Effect) {
 // closeCostly closes the snapshots that take the room of writes. Without the log after it, a snapshot would be of no use.
 func (c *Compaction) closeCostly(f *Facts) (effects []Effect) {
 	for _, follower := range f.Raft.Followers {
-		if _, open := c.open[follower.ID]; open && !isNeeded(f, follower.ID) && c.takesRoom(f, follower) {
+		if _, open := c.open[follower.ID]; open && !f.Members.Needs(follower.ID) && c.takesRoom(f, follower) {
 			delete(c.open, follower.ID)
 			effects = append(effects, Log{Warn, "raft", "beginning a follower's snapshot anew, because writes need the " +
 				"space that it holds", []any{"server", NameOf(follower.ID)}}, CloseSnapshot{follower.ID})
@@ -239,14 +239,8 @@ func (c *Compaction) awaited(f *Facts) []raft.FollowerStatus {
 		return f.Raft.Followers
 	}
 	return slices.DeleteFunc(slices.Clone(f.Raft.Followers), func(follower raft.FollowerStatus) bool {
-		return !isNeeded(f, follower.ID) && (c.takesNothing(f, follower) || c.takesRoom(f, follower))
+		return !f.Members.Needs(follower.ID) && (c.takesNothing(f, follower) || c.takesRoom(f, follower))
 	})
-}
-
-// isNeeded tells whether nothing commits unless this follower, or another follower that is behind, catches up.
-func isNeeded(f *Facts, id raft.ID) bool {
-	others := func(m Member) bool { return m.ID != id && m.keepsUp() }
-	return f.Members.of(id).Voter && !f.Members.areQuorum(others)
 }
 
 // takesRoom tells whether the log and the deleted data that are kept for a follower have brought the leader down to its

@@ -75,6 +75,9 @@ type Leader struct {
 	HasAddress, Heard bool
 	// Stuck tells that the leader has reported a stuck disk or state machine.
 	Stuck bool
+	// NeedsThis tells that the leader has reported that its quorum needs this server. Only the leader sees who acknowledges
+	// entries, and a server that ignores entries misses the changes of membership. Up to concord.6, no leader reports it.
+	NeedsThis bool
 }
 
 // Member is a server of the configuration, as this server's checkups show it. This server makes no checkup of itself.
@@ -145,6 +148,11 @@ func (ms Members) quorum() int { return quorum.Size(ms.count(func(m Member) bool
 // areQuorum tells whether the voters that match are a quorum.
 func (ms Members) areQuorum(matches func(Member) bool) bool {
 	return ms.count(func(m Member) bool { return m.Voter && matches(m) }) >= ms.quorum()
+}
+
+// Needs tells a leader whether nothing commits unless this follower, or another follower that is behind, takes entries.
+func (ms Members) Needs(id raft.ID) bool {
+	return ms.of(id).Voter && !ms.areQuorum(func(m Member) bool { return m.ID != id && m.keepsUp() })
 }
 
 // Measurement is how full this server's disk is. A nil one stands for a disk that is not measured, and is never full.

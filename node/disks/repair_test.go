@@ -207,6 +207,7 @@ func TestWhenAFollowerSparesItsDisk(t *testing.T) {
 		"another voter is damaged":     {follower(exhausted, damagedB), false},
 		"another voter catches up":     {follower(exhausted, func(f *Facts) { f.Members[2].Behind = true }), false},
 		"another voter is exhausted":   {follower(exhausted, func(f *Facts) { f.Members[2].Exhausted = true }), false},
+		"the leader needs it":          {follower(exhausted, func(f *Facts) { f.Leader.NeedsThis = true }), false},
 		"stateless, with a short log":  {follower(stateless(margin)), false},
 		"stateless, with a longer log": {follower(stateless(margin + 1)), true},
 		"the quorum needs that log":    {follower(stateless(margin+1), silentC), false},

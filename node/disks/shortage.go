@@ -36,7 +36,7 @@ type Round struct {
 // must leave room for the state.
 func SparesDisk(f *Facts) bool {
 	full := f.RunningOut || f.Disk != nil && f.Stateless && f.LogMemory > wire.Margin(f.Disk.Total)
-	return full && !f.Leads &&
+	return full && !f.Leads && !f.Leader.NeedsThis &&
 		f.Members.areQuorum(func(m Member) bool { return !m.Self && m.keepsUp() && !m.Damaged && !m.Exhausted })
 }
 
