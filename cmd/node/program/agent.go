@@ -22,6 +22,7 @@ import (
 	"concord/internal/logging"
 	"concord/internal/version"
 	"concord/node"
+	"concord/store"
 )
 
 // agentCommand runs an agent until it is told to end.
@@ -103,8 +104,8 @@ func (c *agentCommand) Run(args []string) int {
 	}
 	files := rt.Watcher()
 	rt.Agent.Log, rt.Agent.Reload = log, func() (daemon.Reloaded, error) { return readAgain(files, args, log) }
-	for {
-		code, next := c.runOnce(rt, files, signals, con)
+	for restarts := false; ; restarts = true {
+		code, next := c.runOnce(rt, restarts, files, signals, con)
 		if next == nil {
 			return code
 		}
@@ -113,10 +114,17 @@ func (c *agentCommand) Run(args []string) int {
 }
 
 // runOnce runs an agent until it ends. If that asks for another in its place, next is the configuration for it.
-func (c *agentCommand) runOnce(rt config.Runtime, files *config.Watcher, signals chan os.Signal,
+func (c *agentCommand) runOnce(rt config.Runtime, restarts bool, files *config.Watcher, signals chan os.Signal,
 	con *console) (code int, next *daemon.Config) {
 	cfg, log := rt.Agent, rt.Agent.Log
 	p, err := daemon.Start(cfg)
+	if restarts && store.IsFull(err) { // another program may have taken the space, and nobody would start this server again
+		log.Error("agent: the disk is too full for the restart, so this server waits for space", "error", err)
+		if !pausesToTheEnd(signals) {
+			return 0, nil
+		}
+		return 1, &cfg
+	}
 	if err != nil {
 		con.log.open()
 		for _, line := range strings.Split(err.Error(), "\n") {
@@ -133,6 +141,8 @@ func (c *agentCommand) runOnce(rt config.Runtime, files *config.Watcher, signals
 	if code == reopen {
 		if err = p.Close(); err != nil {
 			log.Error("agent: failed to close", "error", err)
+		}
+		if err != nil && !store.IsFull(err) { // a full disk leaves the stores as a crash does
 			return 1, nil
 		}
 		return 1, new(p.Successor())
@@ -148,6 +158,28 @@ func (c *agentCommand) runOnce(rt config.Runtime, files *config.Watcher, signals
 	}
 	log.Info("agent: Exit code", "code", code)
 	return code, nil
+}
+
+// spacePause is the time between two attempts to restart on a full disk.
+const spacePause = 2 * time.Second
+
+// pausesToTheEnd waits for spacePause, and tells whether no signal has asked the process to end. It leaves a request for a
+// reload to the next agent.
+func pausesToTheEnd(signals chan os.Signal) bool {
+	reloads := false
+	for end := time.After(spacePause); ; {
+		select {
+		case s := <-signals:
+			if reloads = s == syscall.SIGHUP; !reloads {
+				return false
+			}
+		case <-end:
+			if reloads {
+				go func() { signals <- syscall.SIGHUP }()
+			}
+			return true
+		}
+	}
 }
 
 // openLog returns the log. It goes to standard output, and to the places in the configuration.
