@@ -14,7 +14,8 @@ import (
 // that has lost its address from a host behind a firewall. This suite takes the right result from the simulated world alone.
 //
 // Promise: an instance is served exactly if the agent that registered it runs in this cluster, and its address leads to its
-// host. The exceptions are the costs that docs/guarantees.md admits, and healthCase.costs lists.
+// host. The exceptions are the costs that docs/guarantees.md and docs/guides/services.md admit, and
+// healthCase.costs lists.
 //
 // Workloads: the first client agent is the subject. It has one instance at its host's address, and one elsewhere. Each other
 // client agent has one instance. In the end the agents write a key.
