@@ -31,7 +31,8 @@ func (m *Machine[F]) Apply(index uint64, command []byte) []byte {
 	return results[0]
 }
 
-// BulkSize implements [replica.Bulk]. It is 0 for a type that embeds the machine, whose own Apply must not be bypassed.
+// BulkSize implements [replica.Bulk]. It returns 0 if configured is a type that embeds the Machine, so that the server
+// does not bypass that type's own Apply.
 func (m *Machine[F]) BulkSize(configured replica.StateMachine) int {
 	if configured != replica.StateMachine(m) {
 		return 0
@@ -42,7 +43,8 @@ func (m *Machine[F]) BulkSize(configured replica.StateMachine) int {
 	return max(1, m.options.MaxBatch)
 }
 
-// ApplyBulk passes commands to the FSM, in one batch if that is a [raft.BatchingFSM]. Its error is that of [Fail].
+// ApplyBulk passes commands to the FSM, in one batch if the FSM is a [raft.BatchingFSM]. If a response came from
+// [Fail], ApplyBulk returns that error.
 func (m *Machine[F]) ApplyBulk(first uint64, commands [][]byte) (results [][]byte, err error) {
 	m.used = true
 	entries, results := make([]*raft.Log, len(commands)), make([][]byte, len(commands))

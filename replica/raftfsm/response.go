@@ -16,21 +16,23 @@ const (
 	lostResult  = '!' // why the response could not be encoded
 )
 
-// ErrResponse is in the error of a command that was applied, but whose response could not be encoded or decoded.
+// ErrResponse is wrapped in the error of a command that was applied, but whose response could not be encoded or
+// decoded.
 var ErrResponse = errors.New("the command was applied, but its response is lost")
 
-// Error is an error that the FSM returned as its response. So the command has reached the FSM. Only texts travel
-// between servers: errors.Is matches an error whose text equals that of the original or of one that it wrapped, and
-// errors.As does not find the original's type.
+// Error is an error that the FSM returned as its response. So the command has reached the FSM. Only the texts of errors
+// travel between servers. So errors.Is matches a target whose text equals the text of the original error, or of an
+// error that the original wrapped, and errors.As does not find the original's type.
 type Error struct {
 	text    string
 	wrapped []string
 }
 
-// Error returns the text of the original.
+// Error returns the text of the original error.
 func (e *Error) Error() string { return e.text }
 
-// Is lets errors.Is find the FSM's sentinels.
+// Is reports whether target has the text of the original error, or of an error that the original wrapped. It lets
+// errors.Is find the FSM's sentinel errors.
 func (e *Error) Is(target error) bool {
 	return target.Error() == e.text || slices.Contains(e.wrapped, target.Error())
 }
@@ -39,7 +41,8 @@ func (e *Error) Is(target error) bool {
 //
 //	count, err := raftfsm.Response[int](r.Apply(ctx, command))
 //
-// The error is that of Apply, an [*Error] from the FSM, or [ErrResponse]. If only the error matters, let T be any.
+// The returned error is the error of Apply, an [*Error] from the FSM, or [ErrResponse]. If only the error matters, let
+// T be any.
 func Response[T any](result []byte, err error) (T, error) {
 	var response, zero T
 	if err != nil || len(result) == 0 {
