@@ -40,7 +40,9 @@ var (
 const longestDelay, longestCall, faultyTime, mendingTime = 6, 10, 50, 120
 
 // Two teams run clusters on one pool of addresses, with all kinds of machines, under faults of the network and the
-// disks. All is deterministic, in virtual time.
+// disks. They form, move, back up and recover their clusters. No command and no member may cross between the clusters,
+// and no acknowledged command may be lost. The teams stay within the limits that the package comment gives for clusters
+// without a name. All is deterministic, in virtual time.
 func TestTwoClustersShareAPool(t *testing.T) {
 	t.Parallel()
 	covered := map[string]int{}
