@@ -20,31 +20,36 @@ func Nearest(word string, among []string) string {
 }
 
 // Slip tells whether one slip of the fingers may have made one word of the other. Capital letters make no difference.
-func Slip(a, b string) bool { return distance(strings.ToLower(a), strings.ToLower(b)) <= 1 }
+// Anybody can send thousands of words in one request, so the words that are too long or too short cost nothing.
+func Slip(a, b string) bool {
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	return max(len(a)-len(b), len(b)-len(a)) <= 1 && distance(a, b) <= 1
+}
 
 // distance is how many bytes must be added, removed, replaced or swapped with their neighbour to turn a into b.
 func distance(a, b string) int {
-	rows := make([][]int, len(a)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(b)+1)
-		rows[i][0] = i
-	}
-	for j := range rows[0] {
-		rows[0][j] = j
+	// The table's row i has the distances from a[:i] to each prefix of b. Only its last three rows are needed.
+	width := len(b) + 1
+	cells := make([]int, 3*width)
+	older, last, row := cells[:width], cells[width:2*width], cells[2*width:]
+	for j := range last {
+		last[j] = j
 	}
 	for i := 1; i <= len(a); i++ {
+		row[0] = i
 		for j := 1; j <= len(b); j++ {
-			replaced := rows[i-1][j-1]
+			replaced := last[j-1]
 			if a[i-1] != b[j-1] {
 				replaced++
 			}
-			rows[i][j] = min(rows[i-1][j]+1, rows[i][j-1]+1, replaced)
+			row[j] = min(last[j]+1, row[j-1]+1, replaced)
 			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				rows[i][j] = min(rows[i][j], rows[i-2][j-2]+1)
+				row[j] = min(row[j], older[j-2]+1)
 			}
 		}
+		older, last, row = last, row, older
 	}
-	return rows[len(a)][len(b)]
+	return last[len(b)]
 }
 
 // Flag adds the flag that was probably meant to the error of an unknown one.

@@ -1,6 +1,7 @@
 package typo
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,5 +38,11 @@ func TestDistance(t *testing.T) {
 	} {
 		require.Equal(t, c.want, distance(c.a, c.b), "%s to %s", c.a, c.b)
 		require.Equal(t, c.want, distance(c.b, c.a), "%s to %s", c.b, c.a)
+	}
+}
+
+func TestASlipCostsAtMostOneAllocation(t *testing.T) {
+	for word, most := range map[string]float64{"cas1234": 1, strings.Repeat("a", 1000): 0} {
+		require.LessOrEqual(t, testing.AllocsPerRun(10, func() { Slip(word, "release") }), most, word)
 	}
 }
