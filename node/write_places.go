@@ -32,6 +32,7 @@ type write struct {
 	rehearseIn uint64            // the term in which it came to be rehearsed; 0: this server only screens it
 	startACL   *catalog.StartACL // follows this end of a restore in the log
 	weight     *catalog.Weight   // nil: fitsDisks has not needed it
+	frees      uint64            // Freed of the weight with which it has passed fitsDisks
 	lacksSince time.Duration     // when it first had to wait for disk space; 0: it has not
 
 	command   []byte             // as the log gets it; see finalCommand

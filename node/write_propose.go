@@ -201,6 +201,7 @@ func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
 	}
 	w.Trail.End("apply", p.s.n.now)
 	p.settled = w.end
+	p.s.compact.OnFreed(w.frees)
 	result := out.Results[i]
 	if result.TooLarge {
 		p.s.history.warnTooLarge(e.Data, w.Req.Command, result.Index)

@@ -48,7 +48,7 @@ func (p *proposals) fitsDisks(w *write) decision {
 	switch {
 	case g.lacking(w) <= 0:
 		g.space.Charge(g.cost(w))
-		p.s.compact.OnFreed(w.weight.Freed)
+		w.frees = w.weight.Freed
 		w.weight, w.lacksSince = nil, 0 // after an election the write may come here again
 		return pass()
 	case w.weight.Denial != nil:

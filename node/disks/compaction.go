@@ -77,7 +77,7 @@ func (c *Compaction) OnChunkRead(now time.Duration, follower raft.ID, first bool
 	c.open[follower] = o
 }
 
-// OnFreed takes catalog.Weight.Freed of a command. The open snapshots keep that much on the disk.
+// OnFreed takes catalog.Weight.Freed of a command that was applied. The open snapshots keep that much on the disk.
 func (c *Compaction) OnFreed(bytes uint64) {
 	if bytes >= catalog.ManyFreed {
 		bytes = 1 << 40

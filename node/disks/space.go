@@ -206,8 +206,17 @@ func roomIn(disk *wire.Space, growth catalog.Growth, cost int64) int64 {
 	return last
 }
 
-// resumeRoom is the room from which new data is accepted again. With less room, the refusals would soon begin again.
-func (s *Space) resumeRoom() int64 { return s.own.Reserve / 4 }
+// resumeRoom is the room from which new data is accepted again. With less room, the refusals would soon begin again. The
+// smallest disk sets it, so that a leader with a large disk asks no more of the quorum than another leader would.
+func (s *Space) resumeRoom() int64 {
+	reserve := s.own.Reserve
+	for _, report := range s.reports {
+		if report != nil {
+			reserve = min(reserve, report.Reserve)
+		}
+	}
+	return reserve / 4
+}
 
 func (s *Space) lacksFor(now, d time.Duration) bool { return s.lackSince != 0 && now-s.lackSince >= d }
 

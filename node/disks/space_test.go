@@ -64,6 +64,13 @@ func TestRefusalsBeginLateAndEndOnlyWithSpareRoom(t *testing.T) {
 	}
 }
 
+func TestTheSmallestDiskSetsWhenRefusalsEnd(t *testing.T) {
+	t.Parallel()
+	s := leading(total, total, total)
+	s.OnReport("b", &wire.Space{Reserve: 4 << 20}, "a", true)
+	require.EqualValues(t, 1<<20, s.resumeRoom())
+}
+
 func TestOnlyAnAmpleDiskSparesTheWeighing(t *testing.T) {
 	t.Parallel()
 	const history, room = 100, 8*margin + 2*100 + 1000
