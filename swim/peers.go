@@ -16,8 +16,8 @@ import (
 type Peer struct {
 	Name, ID string
 	Addr     netip.AddrPort
-	// Lost is set if the pool has continued without this peer, for example after it failed. A node at the peer's
-	// address is then joined only if it is that peer.
+	// Lost is set if the pool has continued without this peer, for example after it failed. Node.Rejoin then
+	// never joins a node merely because that node has the peer's address.
 	Lost bool
 }
 
