@@ -8,9 +8,9 @@ import (
 )
 
 // Observed checks the guarantees of ModifyIndex and X-Consul-Index, for a history whose reads have these indexes, as
-// with Consul's HTTP API. It returns a copy of ops in which each write whose value a read has shown has that value's
-// ModifyIndex as its Index. Such a write did take effect at that index, so Gated, which gets the result, need not guess
-// the write's place.
+// with Consul's HTTP API. It returns a copy of ops in which each Put or CAS whose value a read has shown has that
+// value's ModifyIndex as its Index. Such a write did take effect at that index, so Gated, which gets the result, need
+// not guess the write's place. Every other Put or CAS gets the Index 0.
 //
 // These are the guarantees. A value has the same ModifyIndex in every response. Writes that followed each other in time
 // have increasing indexes. No response shows a later change than its X-Consul-Index. For the same query, X-Consul-Index

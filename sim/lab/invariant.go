@@ -12,7 +12,7 @@ type Node struct {
 	// State is your state machine in a [Machine], and your node in a [Protocol]. It is nil while the node is down,
 	// or its machine has failed.
 	State any
-	// Commands is how many commands the state machine has applied. A server that has restarted begins with fewer
+	// Commands is how many commands the state machine has applied. A server that has restarted may begin with fewer
 	// commands than it had before.
 	Commands uint64
 }

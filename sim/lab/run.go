@@ -40,7 +40,8 @@ type Stats struct {
 	Simulated time.Duration
 	Messages  int
 	// Done counts the operations that got a response, Failed the operations that were refused, and Unknown the
-	// operations whose outcome is unknown.
+	// operations whose outcome is unknown. These counts leave out the Unchecked operations. If an operation of a
+	// [Machine] has commands, they count each command instead of the operation.
 	Done, Failed, Unknown int
 	// Unchecked are the operations whose result the lab could not check: see [Operations].
 	Unchecked int

@@ -138,7 +138,8 @@ func appendSnapshot(p []byte, m *raft.Message) []byte {
 
 func readDuration(r *reader) time.Duration { return time.Duration(r.Int()) }
 
-// Type returns the type of an encoded message without decoding the rest, or 0 if the message is malformed.
+// Type returns the type of an encoded message without decoding the rest, or 0 if the beginning of the message
+// is malformed.
 func Type(p []byte) raft.MessageType {
 	r := codec.Begin(p)
 	r.Fields(22)
