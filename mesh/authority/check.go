@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"concord/ca"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/wire"
@@ -58,9 +59,12 @@ func (k *Keeper) renewed(a *catalog.Authority, err error) error {
 // maxReason bounds the text of an error that the servers pass on, in characters.
 const maxReason = 500
 
-// trouble tells only the worse of the two findings.
+// trouble tells only the worse of the two findings, unless the failed renewal is why the CA cannot sign.
 func (h *health) trouble() wire.CATrouble {
 	err := cmp.Or(h.sign, h.renew)
+	if errors.Is(h.sign, ca.ErrOutlived) && h.renew != nil {
+		err = fmt.Errorf("its intermediate certificate has run out, and cannot be renewed: %w", h.renew)
+	}
 	if err == nil {
 		return wire.CATrouble{}
 	}

@@ -201,6 +201,16 @@ func TestRootReplacedInVault(t *testing.T) {
 	c.finds(t, false, "")
 }
 
+// The remedy for an intermediate that has run out is the remedy for its renewal, which needs no new root.
+func TestAnExpiredIntermediateNamesWhyItIsNotRenewed(t *testing.T) {
+	t.Parallel()
+	got := (&health{sign: ca.ErrOutlived, renew: errOtherRoot}).trouble()
+	require.True(t, got.CannotSign)
+	require.Contains(t, got.Reason, errOtherRoot.Error())
+	require.NotContains(t, got.Reason, ca.ErrOutlived.Error())
+	require.Equal(t, ca.ErrOutlived.Error(), (&health{sign: ca.ErrOutlived}).trouble().Reason)
+}
+
 // A rehearsal must not found a root in a Vault that lacks the snapshot's.
 func TestRestoreBesideAnEmptyVault(t *testing.T) {
 	t.Parallel()
