@@ -140,6 +140,41 @@ func startBereft(t *testing.T) *testcluster.Agent {
 	return p
 }
 
+// startWithVault starts a server whose mesh CA is the Vault at an address.
+func startWithVault(t *testing.T, name, address string) *testcluster.Agent {
+	t.Helper()
+	p := testcluster.NewAgent(t, name, map[string]any{"server": true, "bootstrap_expect": 1, "telemetry": scraped,
+		"connect": map[string]any{"enabled": true, "ca_provider": "vault", "ca_config": map[string]any{"address": address,
+			"token": testcluster.VaultToken, "root_pki_path": "root", "intermediate_pki_path": "intermediate"}}})
+	p.Start()
+	return p
+}
+
+// startUprooted starts a server whose Vault has since made another root its default.
+func startUprooted(t *testing.T) *testcluster.Agent {
+	t.Helper()
+	address := testcluster.StartVault(t)
+	p := startWithVault(t, "uprooted", address)
+	testcluster.Eventually(t, "a leaf certificate", func() string {
+		if status, _, out, err := p.Try("GET", "/v1/agent/connect/ca/leaf/web", nil); status != 200 {
+			return fmt.Sprint(status, string(out), err)
+		}
+		return ""
+	})
+	p.Kill() // a new leader checks Vault at once
+	for _, write := range []string{
+		"root/root/rotate/internal common_name=next issuer_name=next key_type=ec",
+		"root/root/replace default=next",
+	} {
+		cmd := exec.Command(need.Program(t, "vault"), append([]string{"write"}, strings.Fields(write)...)...)
+		cmd.Env = []string{"HOME=" + t.TempDir(), "VAULT_ADDR=" + address, "VAULT_TOKEN=" + testcluster.VaultToken}
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	p.Start()
+	return p
+}
+
 // TestAlertRules has promtool cause each alert with made-up values.
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
@@ -215,7 +250,9 @@ scrape_configs:
 - {job_name: concord, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 - {job_name: others, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 `, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary, startDamaged(t),
-		startBereft(t))))}
+		startBereft(t), startWithVault(t, "vaultless", fmt.Sprint("http://127.0.0.1:", testcluster.FreePort(t))),
+		startUprooted(t))))}
+	f.await("others", "ConcordCACannotSign", "ConcordCACannotRenew")
 	f.await("others", "ConcordDataDamaged", "ConcordDataUnverified", "ConcordDataGone")
 	f.await("others", "ConcordFewFiles", "ConcordCertificateEnds", "ConcordVersionsMixed", "ConcordUDPLost")
 	f.await("others", "ConcordReplicationFails", "ConcordDatacenterUnreachable", "ConcordPeeringFails")
