@@ -235,6 +235,8 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"faults.impatient":    {"", `schedule=[{"kind":"twin"}]`},
 		"floods":              {flood, cpu}, "straggler": {"", cpu + " floods=" + flood}, "upkeep": {"", "restores=true"},
 		"fleet.size": {"20000", fleet}, "fleet.load_percent": {"40", fleet}, "fleet.outage_ns": {"", fleet},
+		"health": {`"nobody,later,own,restarts,steady"`, "agents=2 network.tcp=true"},
+		"space":  {`[{"bytes":8000000},{"bytes":8000000},{"bytes":8000000}]`, ""},
 	}
 	hash := func(settings string) (string, error) {
 		o, err := readOptions(withKeys(strings.Fields(short + " " + settings)...))
