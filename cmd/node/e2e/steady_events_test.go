@@ -105,8 +105,12 @@ func (w *meshWorld) twinEvents(what string, paths []string, start func() []twin)
 		{name: "the first " + what + " is drained", do: each(func(t twin) { t.first.maintain(true) }, false, true)},
 		{name: "the first " + what + " returns", do: each(func(t twin) { t.first.maintain(false) }, true, true)},
 		{name: "the second " + what + " dies", losses: []meshLoss{loss}, do: func() {
+			// Some paths pass two of these proxies. If the proxies died in turn, each death could cost a call.
 			for _, t := range twins {
-				t.second.Kill()
+				t.second.Cmd.Process.Kill()
+			}
+			for _, t := range twins {
+				<-t.second.Exited
 			}
 			w.callers.flush(callPace) // as until its check runs
 			each(func(t twin) { t.second.report("fail") }, true, false)()
