@@ -232,6 +232,8 @@ func (a *Agent) Stop() {
 	if stop != nil {
 		stop()
 		<-ended
+		// After a restart, the client could still pick a connection to this run, and it repeats no PUT that fails there.
+		a.HTTP.CloseIdleConnections()
 	}
 }
 
