@@ -20,6 +20,8 @@ const (
 	addressGrace = 5 * time.Second
 	// probeLag is how long a probe that has reached the host may still wait for the agent.
 	probeLag = time.Second
+	// probeSpan is the time in which the driver has surely looked at the interfaces, and told of a change.
+	probeSpan = 2 * time.Second
 )
 
 // LostAddressRemedy is what to do about a lost address.
@@ -47,6 +49,7 @@ type address struct {
 	saved   SavedAddress
 	missing time.Duration // since when an own address is on no interface, or tick.Never
 	lost    bool
+	probed  bool // one probe has arrived while the address was missing, and missing is the time of that probe
 	seen    bool // the driver has looked since the start
 	stale   bool // the catalog may have checks from before the start, which the agent has yet to remove
 }
@@ -74,13 +77,22 @@ func (l *State) SeeAddress(now time.Duration, present bool) {
 }
 
 // Probed tells that a probe has arrived. Members send probes to the advertised address, so that address works even if it has
-// left the host's interfaces.
+// left the host's interfaces. But the address may also have come back for a moment, between two looks of the driver. So the
+// first probe only starts a new grace, and the agent stops watching the address at a second probe after probeSpan.
 func (l *State) Probed(now time.Duration) {
-	if a := &l.address; a.missing != tick.Never && now >= a.missing+probeLag {
-		l.now = now
-		l.findAddress("", "Probes reach the advertised address, although the host does not have it")
-		l.settle()
+	const message = "Probes reach the advertised address, although the host does not have it"
+	a := &l.address
+	if a.missing == tick.Never || now < a.missing+probeLag || a.probed && now < a.missing+probeSpan {
+		return
 	}
+	if l.now = now; a.probed {
+		l.findAddress("", message)
+	} else {
+		l.findAddress(a.saved.Own, message)
+		a.missing, a.probed = now, true
+		l.timers.set(timerKey{kind: timerAddress}, now+probeSpan+2*addressGrace)
+	}
+	l.settle()
 }
 
 // LostAddress tells whether the host has lost the advertised address, and whether the instances at that address fail.
@@ -92,7 +104,7 @@ func (l *State) findAddress(own, message string) {
 	a := &l.address
 	l.timers.clear(timerKey{kind: timerAddress})
 	l.saveAddress(SavedAddress{Own: own, Checks: a.saved.Checks})
-	if a.missing = tick.Never; a.lost {
+	if a.missing, a.probed = tick.Never, false; a.lost {
 		a.lost = false
 		l.log(LevelInfo, message, "address", l.cfg.Address)
 		l.reviewAddressChecks()
@@ -106,7 +118,7 @@ func (l *State) saveAddress(saved SavedAddress) {
 }
 
 func (l *State) loseAddress() {
-	l.address.lost = true
+	l.address.lost, l.address.probed = true, false
 	effect := "so its instances there are critical"
 	if !l.cfg.FailOnLostAddress {
 		effect = "and DNS still returns its instances there, because fail_on_lost_address is off"

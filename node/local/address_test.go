@@ -113,9 +113,26 @@ func TestProbeShowsThatAMissingAddressWorks(t *testing.T) {
 	require.Equal(t, farInstance, w.servedInCatalog(), "that probe may have arrived before the loss")
 
 	w.local.Probed(w.now)
+	require.Equal(t, allInstances, w.servedInCatalog())
+	w.advance(probeSpan)
+	w.local.Probed(w.now)
 	require.Empty(t, w.local.out.Address.Own)
 	w.advance(time.Minute)
 	require.Equal(t, allInstances, w.servedInCatalog())
+}
+
+// The driver does not see an address that comes back for less than a second.
+func TestProbesDuringABriefReturnDoNotEndTheWatch(t *testing.T) {
+	t.Parallel()
+	w := watchingAddress(t, true)
+	w.loseAddress()
+	for range 2 {
+		w.local.Probed(w.now)
+		w.advance(probeLag)
+		w.local.Probed(w.now)
+		w.advance(time.Minute)
+		require.Equal(t, farInstance, w.servedInCatalog())
+	}
 }
 
 func TestStartFailsInstancesOnlyAtAnAddressThatTheHostHad(t *testing.T) {
