@@ -24,6 +24,9 @@ function reasons(text) {
 /** absent tells whether an error says that a record does not exist. For a token, its status is 403. */
 export const absent = e => e.status === 404 || (e.status === 403 && /does not exist/.test(e.message));
 
+/** tokenHelps tells whether another token may end a refusal. The agent also answers 403 to a page of another origin. */
+export const tokenHelps = e => e.status === 403 && !e.message.includes("Access-Control-Allow-Origin");
+
 const place = "concord-token";
 
 /** token is the secret of the user's ACL token. It lives as long as this tab. */

@@ -1,4 +1,4 @@
-import { absent, ask, login, settings, token, within } from "./api.js";
+import { absent, ask, login, settings, token, tokenHelps, within } from "./api.js";
 import { button, h, link, morphChildren, nodes } from "./dom.js";
 import { addressOf, keepOnly, unsaved } from "./drafts.js";
 import { bell, feed, ring } from "./feed.js";
@@ -347,7 +347,7 @@ const noServer = "No server responds. What this page shows may be old.";
  */
 function notices(problems) {
   const known = problems.filter(p => !outage || !["No cluster leader", outage.silent].includes(p.message)),
-    refused = new Map(known.map(p => [p.message, p.status === 403]));
+    refused = new Map(known.map(p => [p.message, tokenHelps(p)]));
   return [...refused].map(([message, login]) =>
     h(
       "p",

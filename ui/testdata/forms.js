@@ -132,6 +132,20 @@ const steps = {
     assert.equal(await value("both"), "dc1");
   },
 
+  async "a proxy that drops the Host header gets advice about the proxy, and none about tokens"() {
+    const viaProxy = async route => {
+      const headers = { ...route.request().headers(), origin: "http://proxy.example" };
+      await route.fulfill({ response: await route.fetch({ headers }) });
+    };
+    await open("dc1/services");
+    await page.route("**/v1/stream", viaProxy);
+    await page.reload();
+    await sees("A reverse proxy must pass on Host");
+    assert.equal(await page.getByRole("link", { name: /^Log in with/ }).count(), 0);
+    await page.unrouteAll({ behavior: "wait" });
+    await page.reload();
+  },
+
   async "a new intention replaces none, and one of Kubernetes says so"() {
     const Sources = [{ Name: "web", Action: "deny", Description: "reviewed" }];
     await api("PUT", "/v1/config", {
