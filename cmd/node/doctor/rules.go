@@ -137,7 +137,8 @@ var rules = []rule{
 		justStopped + "open the server port (TCP, 8300) between them in both directions, and read the server's log."},
 	{"servers-mixed", Problem, "The gossip pool of the Consul agents contains a live server of another cluster.",
 		each(mixedServers), nil,
-		"Stop all servers of the other cluster. Until then, new servers do not join that pool."},
+		"If this cluster is a rehearsal, set consul_agents = false on its servers and restart them, or they will take over " +
+			"the agents. Otherwise stop all servers of the other cluster. Until then, new servers do not join that pool."},
 	{"token-stray", Problem, "A secondary datacenter has a global token that the primary lacks, such as one that was " +
 		"bootstrapped there.", foundStrays, nil,
 		"Delete it with 'PROGRAM acl token delete -datacenter NAME -accessor-id ID'. If you did not create it, an " +
@@ -226,7 +227,8 @@ var rules = []rule{
 		each(deniedRegistration), nil,
 		"Give the service's token the permission. Unlike in Consul, a proxy with raw Envoy settings needs mesh:write."},
 	{"agents-unserved", Warning, "Some or all servers do not serve Consul agents.", first(unserving), nil,
-		"Remove consul_agents = false from all servers, and look for 'consul_agents' in their logs."},
+		"Unless this cluster is a rehearsal, remove consul_agents = false from all servers, and look for 'consul_agents' " +
+			"in their logs."},
 	{"agents-unheard", Warning, "An agent cannot reach most of the Consul agents by gossip.", each(unheard), nil,
 		"Open port 8301 for TCP and UDP between them and the servers, and compare the gossip keys. If they are gone for " +
 			"good, use 'PROGRAM force-leave NAME'."},

@@ -75,6 +75,37 @@ func TestMove(t *testing.T) {
 	e.await("nothing runs any more", 0, func() bool { return !regexp.MustCompile(running).MatchString(stacks()) })
 }
 
+// A rehearsal has production's snapshot, and perhaps its gossip key. With the advised setting, the agents never use the
+// rehearsal, although it still runs while production has no server.
+func TestRehearsalTakesNoAgents(t *testing.T) {
+	e := newEstate(t)
+	old := start(e.consul(2, config{"bootstrap": true}))[0]
+	client := e.startClients(old, 1)[0]
+	archive := old.Must("GET", "/v1/snapshot", nil)
+	rehearsal := start(e.concord(5, config{"bootstrap": true, "retry_join": nil}))[0]
+	rehearsal.WaitForLeader()
+	rehearsal.Must("PUT", "/v1/snapshot", archive)
+	const advice = "If this cluster is a rehearsal, set consul_agents = false"
+	e.await("doctor advises the setting", 0, func() bool {
+		out, _ := rehearsal.Run("doctor")
+		return strings.Contains(out, advice)
+	})
+	rehearsal.Kill()
+	tc.AddConfigFile(rehearsal, "rehearsal.json", config{"consul_agents": false})
+	rehearsal.Start()
+	rehearsal.WaitForLeader()
+
+	old.Kill()
+	e.await("the agent has no server", 0, func() bool { return memberAt(client, old.Name).Status == failed })
+	require.Empty(t, memberAt(client, rehearsal.Name).Name)
+
+	e.startServers(1, config{"retry_join": nil})
+	e.servers[0].Must("PUT", "/v1/snapshot", archive)
+	e.awaitServers("the agent knows production's server", 0, client)
+	client.Must("PUT", "/v1/kv/order", "1")
+	require.Equal(t, "1", string(e.servers[0].Must("GET", "/v1/kv/order?raw", nil)))
+}
+
 // After a way back, or a first try, the data directory tells of agents. They must not see the new, empty catalog.
 func TestSecondMove(t *testing.T) {
 	e := newEstate(t)
