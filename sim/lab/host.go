@@ -32,6 +32,7 @@ type host struct {
 	clock            virtual.Clock
 	rate, faultyRate int64         // of the clock in this life, and during a fault; 0: there is no fault
 	wake, woken      time.Duration // the node's timer on its clock, and the next event for it in the world
+	spins            int           // how often in a row the node's timer was due again as soon as it had fired
 
 	rolled time.Duration // when roll was called last
 	rolls  uint64        // how often at that time
@@ -53,7 +54,7 @@ func (h *host) up() {
 	h.life++
 	h.resetClock(h.rng.Fork(fmt.Sprint("clock ", h.life)))
 	h.disk.BeforeWrite = h.beforeWrite
-	h.wake, h.woken = protocol.Never, protocol.Never
+	h.wake, h.woken, h.spins = protocol.Never, protocol.Never, 0
 	if w.time.Log != nil {
 		h.env.Log = slog.New(slog.NewTextHandler(logLines{h}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 	}
@@ -252,6 +253,9 @@ func (h *host) schedule() {
 				h.wake = protocol.Never
 				h.w.tracer.add(h, trace.Timer, "")
 				h.node.OnTimer()
+				if h.spins++; h.wake > h.Now() {
+					h.spins = 0
+				}
 			}
 		})
 	})

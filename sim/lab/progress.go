@@ -14,6 +14,8 @@ const (
 	recoveryStep     = 200 * time.Millisecond
 	// maxDraws bounds the search for a request of some kind.
 	maxDraws = 2000
+	// manySpins is more often than a node that works in small steps sets its timer to 0 in a row.
+	manySpins = 100
 )
 
 // finale makes the last requests of a run: one kind after the other, at one node after the other, until each kind has
@@ -55,10 +57,25 @@ func (w *world) awaitResponses(timeouts time.Duration, unready func() string) (l
 				w.askAgain()
 			}
 		}
-		if lacks == "" && idle || lacks != "" && w.time.Now() > f.since+timeouts*w.system.Timeout {
-			return lacks
+		if lacks == "" && idle {
+			return ""
+		}
+		if lacks != "" && w.time.Now() > f.since+timeouts*w.system.Timeout {
+			return lacks + w.spinning()
 		}
 		w.runUntil(w.time.Now() + recoveryStep)
+	}
+	return ""
+}
+
+// spinning names a node whose timer fires without a pause. Each turn of a busy host takes time, so there such a node
+// never reaches maxEvents.
+func (w *world) spinning() string {
+	for _, h := range w.hosts {
+		if h.spins >= manySpins {
+			return fmt.Sprintf(" (the timer of %s has fired %d times without a pause: do messages or timers multiply?)",
+				h.env.Self, h.spins)
+		}
 	}
 	return ""
 }

@@ -69,11 +69,19 @@ func TestMistakesOfProtocols(t *testing.T) {
 		"refuses": "linearizability", "silent": "progress", "stops": "stopped"} {
 		require.Equal(t, property, firstFailure(t, loneSystem(mistake)).Shrink().Violation.Property, mistake)
 	}
-	spun := firstFailure(t, loneSystem("spins"))
-	for spun.plan.busy > 0 { // each turn of a busy host takes time, so there the node only fails to respond
-		spun = failureFrom(t, loneSystem("spins"), spun.Seed+1)
+}
+
+func TestSpinningTimerIsNamed(t *testing.T) {
+	t.Parallel()
+	const hint = "do messages or timers multiply?"
+	for _, busy := range []bool{false, true} {
+		spun := firstFailure(t, loneSystem("spins"))
+		for (spun.plan.busy > 0) != busy {
+			spun = failureFrom(t, loneSystem("spins"), spun.Seed+1)
+		}
+		require.ErrorContains(t, spun.Violation, hint, "busy: %v", busy)
 	}
-	require.ErrorContains(t, spun.Violation, "do messages or timers multiply?")
+	require.NotContains(t, firstFailure(t, loneSystem("silent")).Violation.Error(), hint)
 }
 
 func TestNodeThatStopsIsRestarted(t *testing.T) {
