@@ -32,7 +32,7 @@ type host struct {
 	clock            virtual.Clock
 	rate, faultyRate int64         // of the clock in this life, and during a fault; 0: there is no fault
 	wake, woken      time.Duration // the node's timer on its clock, and the next event for it in the world
-	spins            int           // how often in a row the node's timer was due again as soon as it had fired
+	spins            int           // how often the node's timer has fired since it was last set to a later time
 
 	rolled time.Duration // when roll was called last
 	rolls  uint64        // how often at that time
@@ -228,6 +228,9 @@ func (h *host) Now() time.Duration { return h.clock.Now(h.w.time.Now()) }
 const farAway = 1000 * time.Hour
 
 func (h *host) SetTimer(after time.Duration) {
+	if after > 0 {
+		h.spins = 0
+	}
 	if h.wake = protocol.Never; after < farAway {
 		h.wake = h.Now() + max(after, 0)
 	}
@@ -252,10 +255,8 @@ func (h *host) schedule() {
 			if h.wake <= h.Now() { // an earlier input may have set it again
 				h.wake = protocol.Never
 				h.w.tracer.add(h, trace.Timer, "")
+				h.spins++
 				h.node.OnTimer()
-				if h.spins++; h.wake > h.Now() {
-					h.spins = 0
-				}
 			}
 		})
 	})

@@ -72,7 +72,7 @@ func (w *world) awaitResponses(timeouts time.Duration, unready func() string) (l
 // never reaches maxEvents.
 func (w *world) spinning() string {
 	for _, h := range w.hosts {
-		if h.spins >= manySpins {
+		if h.net != nil && h.spins >= manySpins && h.wake <= h.Now() {
 			return fmt.Sprintf(" (the timer of %s has fired %d times without a pause: do messages or timers multiply?)",
 				h.env.Self, h.spins)
 		}

@@ -71,17 +71,42 @@ func TestMistakesOfProtocols(t *testing.T) {
 	}
 }
 
+// stepper never responds. It sets its timer to 0 after each turn, until that timer has fired so many times.
+type stepper struct {
+	env   *protocol.Env
+	steps int
+}
+
+func (n *stepper) OnMessage(protocol.Addr, []byte) {}
+func (n *stepper) OnRequest(*protocol.Call)        {}
+func (n *stepper) OnTimer()                        { n.steps-- }
+
+func (n *stepper) Flush() {
+	if n.steps > 0 {
+		n.env.SetTimer(0)
+	}
+}
+
 func TestSpinningTimerIsNamed(t *testing.T) {
 	t.Parallel()
+	stepping := func(steps int) *System {
+		s := Protocol(func(env *protocol.Env) (protocol.Node, error) { return &stepper{env, steps}, nil }, Register)
+		s.Nodes = 1
+		return s
+	}
+	violation := func(s *System, busy bool) string {
+		run := firstFailure(t, s)
+		for (run.plan.busy > 0) != busy {
+			run = failureFrom(t, s, run.Seed+1)
+		}
+		return run.Violation.Error()
+	}
 	const hint = "do messages or timers multiply?"
 	for _, busy := range []bool{false, true} {
-		spun := firstFailure(t, loneSystem("spins"))
-		for (spun.plan.busy > 0) != busy {
-			spun = failureFrom(t, loneSystem("spins"), spun.Seed+1)
-		}
-		require.ErrorContains(t, spun.Violation, hint, "busy: %v", busy)
+		require.Contains(t, violation(loneSystem("spins"), busy), hint, "busy: %v", busy)
+		require.Contains(t, violation(stepping(2*maxEvents), busy), hint, "busy: %v", busy)
+		require.NotContains(t, violation(stepping(2*manySpins), busy), hint, "busy: %v", busy)
 	}
-	require.NotContains(t, firstFailure(t, loneSystem("silent")).Violation.Error(), hint)
 }
 
 func TestNodeThatStopsIsRestarted(t *testing.T) {
