@@ -230,7 +230,8 @@ var rules = []rule{
 		"Unless this cluster is a rehearsal, remove consul_agents = false from all servers, and look for 'consul_agents' " +
 			"in their logs."},
 	{"agents-unheard", Warning, "An agent cannot reach most of the Consul agents by gossip.", each(unheard), nil,
-		"Open port 8301 for TCP and UDP between them and the servers, and compare the gossip keys. If they are gone for " +
+		"If this cluster is a rehearsal, set consul_agents = false on its servers and restart them. Otherwise open port " +
+			"8301 for TCP and UDP between the Consul agents and the servers, and compare the gossip keys. If they are gone for " +
 			"good, use 'PROGRAM force-leave NAME'."},
 	{"udp-lost", Warning, "Gossip probes succeed over TCP only.", each(lostUDP), nil,
 		"Open port 8301 for UDP in both directions, and check that the network does not drop UDP."},

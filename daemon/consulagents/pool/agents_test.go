@@ -90,6 +90,7 @@ func TestRehearsalTakesNoAgents(t *testing.T) {
 		out, _ := rehearsal.Run("doctor")
 		return strings.Contains(out, advice)
 	})
+	e.awaitLog(rehearsal, "if this cluster is a rehearsal, set consul_agents = false")
 	rehearsal.Kill()
 	tc.AddConfigFile(rehearsal, "rehearsal.json", config{"consul_agents": false})
 	rehearsal.Start()
