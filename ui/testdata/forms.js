@@ -304,8 +304,9 @@ const steps = {
     await open("dc1/kv/exact/");
     const download = page.waitForEvent("download");
     await click("Export");
+    const exported = await (await download).path();
     await api("DELETE", "/v1/kv/exact/json");
-    await label("Import keys from a file").setInputFiles(await (await download).path());
+    await label("Import keys from a file").setInputFiles(exported);
     await agree(/1 of them exist.*datacenter dc1/, "Import");
     await page.getByRole("link", { name: "json" }).waitFor();
     assert.deepEqual(await stored(), before);
