@@ -1,8 +1,10 @@
 package daemon
 
 import (
+	"errors"
 	"time"
 
+	"concord/internal/checksum"
 	"concord/internal/sleep"
 	"concord/node"
 	"concord/node/local"
@@ -22,11 +24,15 @@ type addressWatch struct {
 // newAddressWatch also tells the local agent's configuration what was saved of the address before this start.
 func (a *Agent) newAddressWatch(cfg *local.Config) (*addressWatch, error) {
 	if a.files != nil {
-		had, err := a.remembered(node.SavedAddress)
-		if err != nil {
+		text, err := a.files.Read(node.SavedAddress)
+		if errors.Is(err, checksum.ErrNewer) {
 			return nil, err
 		}
-		cfg.SavedAddress = local.ParseSavedAddress([]byte(had))
+		if err != nil {
+			a.log.Warn("agent: ignored the saved address, which cannot be read; the agent will save it again", "error", err)
+			text = []byte{} // damaged, and not missing
+		}
+		cfg.SavedAddress = local.ParseSavedAddress(text)
 	}
 	// If the interfaces cannot be read, nothing has changed as far as the agent knows.
 	return &addressWatch{agent: a, present: cfg.SavedAddress.Own == a.cfg.Advertise.String()}, nil

@@ -36,10 +36,11 @@ type SavedAddress struct {
 	Checks bool `json:",omitempty"`
 }
 
-// ParseSavedAddress reads the JSON of a SavedAddress. Any other text counts as none, which fails no instance.
+// ParseSavedAddress reads the JSON of a SavedAddress, or nil if the agent has never saved an address. Any other text is damaged.
+// Damage fails no instance, and the agent assumes that it has left checks in the catalog: nothing else would remove them.
 func ParseSavedAddress(text []byte) (saved SavedAddress) {
-	if json.Unmarshal(text, &saved) != nil {
-		return SavedAddress{}
+	if text != nil && json.Unmarshal(text, &saved) != nil {
+		return SavedAddress{Checks: true}
 	}
 	return saved
 }

@@ -1,8 +1,12 @@
 package agenttest
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/miekg/dns"
@@ -63,6 +67,32 @@ func TestHostThatLosesItsAddressLeavesDNS(t *testing.T) {
 		server.awaitInstances("here", 1)
 		require.Equal(w, second.String(), server.lookup("here.service.consul", dns.TypeA).Answer[0].(*dns.A).A.String())
 	})
+}
+
+// Only serf/address tells the agent of the checks that it left in the catalog, because its token may not read these checks.
+func TestInstanceReturnsAfterDamageToTheAddressFile(t *testing.T) {
+	t.Parallel()
+	for name, replace := range map[string]func(file string, whole []byte) error{
+		"changed":    func(file string, whole []byte) error { return os.WriteFile(file, bytes.ToLower(whole), 0o600) },
+		"cut":        func(file string, whole []byte) error { return os.WriteFile(file, whole[:10], 0o600) },
+		"empty":      func(file string, _ []byte) error { return os.WriteFile(file, nil, 0o600) },
+		"unreadable": func(file string, _ []byte) error { return os.Symlink(filepath.Dir(file), file) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			Run(t, func(w *World) {
+				server, x := renumbering(w, "# it binds to %s")
+				x.Host.SetAddrs(w.NewIP())
+				server.awaitText("/v1/health/checks/here?token="+RootToken, "_address_lost:here", true)
+				x.Crash()
+				file := filepath.Join(x.DataDir, "serf/address")
+				whole, err := os.ReadFile(file)
+				require.NoError(w, errors.Join(err, os.Remove(file), replace(file, whole)))
+				x.Host.SetAddrs(x.IP)
+				x.Start()
+				server.awaitInstances("here", 1)
+			})
+		})
+	}
 }
 
 func TestLiteralAddressFailsInstancesOnlyOnRequest(t *testing.T) {
