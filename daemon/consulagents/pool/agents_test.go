@@ -78,23 +78,33 @@ func TestMove(t *testing.T) {
 // A rehearsal has production's snapshot, and perhaps its gossip key. With the advised setting, the agents never use the
 // rehearsal, although it still runs while production has no server.
 func TestRehearsalTakesNoAgents(t *testing.T) {
+	t.Run("servers-mixed", func(t *testing.T) { rehearse(t, oldKey, "servers-mixed") })
+	t.Run("agents-unheard", func(t *testing.T) { rehearse(t, newKey, "agents-unheard") })
+}
+
+func rehearse(t *testing.T, gossipKey, finding string) {
 	e := newEstate(t)
 	old := start(e.consul(2, config{"bootstrap": true}))[0]
-	client := e.startClients(old, 1)[0]
+	client := e.startClients(old, 2)[0]
 	archive := old.Must("GET", "/v1/snapshot", nil)
-	rehearsal := start(e.concord(5, config{"bootstrap": true, "retry_join": nil}))[0]
+	rehearsal := start(e.concord(5, config{"bootstrap": true, "retry_join": nil, "encrypt": gossipKey}))[0]
 	rehearsal.WaitForLeader()
 	rehearsal.Must("PUT", "/v1/snapshot", archive)
 	const advice = "If this cluster is a rehearsal, set consul_agents = false"
 	e.await("doctor advises the setting", 0, func() bool {
 		out, _ := rehearsal.Run("doctor")
-		return strings.Contains(out, advice)
+		return strings.Contains(out, finding) && strings.Contains(out, advice)
 	})
-	e.awaitLog(rehearsal, "if this cluster is a rehearsal, set consul_agents = false")
+	if gossipKey == oldKey {
+		e.awaitLog(rehearsal, "if this cluster is a rehearsal, set consul_agents = false")
+	}
 	rehearsal.Kill()
 	tc.AddConfigFile(rehearsal, "rehearsal.json", config{"consul_agents": false})
 	rehearsal.Start()
 	rehearsal.WaitForLeader()
+	out, _ := rehearsal.Run("doctor")
+	require.Contains(t, out, "agents-unserved")
+	require.NotContains(t, out, finding)
 
 	old.Kill()
 	e.await("the agent has no server", 0, func() bool { return memberAt(client, old.Name).Status == failed })
