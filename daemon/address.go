@@ -25,14 +25,18 @@ type addressWatch struct {
 func (a *Agent) newAddressWatch(cfg *local.Config) (*addressWatch, error) {
 	if a.files != nil {
 		text, err := a.files.Read(node.SavedAddress)
+		if err == nil {
+			cfg.SavedAddress, err = local.ParseSavedAddress(text)
+		}
 		if errors.Is(err, checksum.ErrNewer) {
 			return nil, err
 		}
 		if err != nil {
-			a.log.Warn("agent: ignored the saved address, which cannot be read; the agent will save it again", "error", err)
-			text = []byte{} // damaged, and not missing
+			a.log.Warn("agent: cannot read serf/address, so the agent forgets whether the host has lost the advertised address, "+
+				"and deregisters any checks of a lost address", "error", err)
+			// The agent may have left such checks in the catalog, and nothing else would remove them.
+			cfg.SavedAddress = local.SavedAddress{Checks: true}
 		}
-		cfg.SavedAddress = local.ParseSavedAddress(text)
 	}
 	// If the interfaces cannot be read, nothing has changed as far as the agent knows.
 	return &addressWatch{agent: a, present: cfg.SavedAddress.Own == a.cfg.Advertise.String()}, nil

@@ -52,7 +52,7 @@ func (x *healthTrial) setUp(w *World) {
 func (x *healthTrial) configure(h *Host, c *node.Config) {
 	c.Meta = map[string]string{"consul-version": c.Build} // the leader probes only nodes with this key, which marks an agent
 	c.Coordinates = node.CoordinateConfig{Interval: longest}
-	c.Agent.SavedAddress = local.ParseSavedAddress(h.disk.files[node.SavedAddress])
+	c.Agent.SavedAddress, _ = local.ParseSavedAddress(h.disk.files[node.SavedAddress]) // this suite damages no file
 	c.Agent.FailOnLostAddress = h != x.subject || x.address != "stale"
 }
 

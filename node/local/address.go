@@ -36,13 +36,12 @@ type SavedAddress struct {
 	Checks bool `json:",omitempty"`
 }
 
-// ParseSavedAddress reads the JSON of a SavedAddress, or nil if the agent has never saved an address. Any other text is damaged.
-// Damage fails no instance, and the agent assumes that it has left checks in the catalog: nothing else would remove them.
-func ParseSavedAddress(text []byte) (saved SavedAddress) {
-	if text != nil && json.Unmarshal(text, &saved) != nil {
-		return SavedAddress{Checks: true}
+// ParseSavedAddress reads the JSON of a SavedAddress. text is nil if the agent has never saved an address.
+func ParseSavedAddress(text []byte) (saved SavedAddress, err error) {
+	if text != nil {
+		err = json.Unmarshal(text, &saved)
 	}
-	return saved
+	return saved, err
 }
 
 // address is what the agent knows of the advertised address.

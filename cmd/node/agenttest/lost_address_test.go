@@ -69,7 +69,21 @@ func TestHostThatLosesItsAddressLeavesDNS(t *testing.T) {
 	})
 }
 
-// Only serf/address tells the agent of the checks that it left in the catalog, because its token may not read these checks.
+// restartWithOtherFile restarts an agent whose instance has failed at a lost address. Meanwhile the address returns, and
+// serf/address is replaced. Only that file told of the check in the catalog, because the agent's token may not read the check.
+func restartWithOtherFile(w *World, replace func(file string, whole []byte) error) (server, x *Agent) {
+	server, x = renumbering(w, "# it binds to %s")
+	x.Host.SetAddrs(w.NewIP())
+	server.awaitText("/v1/health/checks/here?token="+RootToken, "_address_lost:here", true)
+	x.Crash()
+	file := filepath.Join(x.DataDir, "serf/address")
+	whole, err := os.ReadFile(file)
+	require.NoError(w, errors.Join(err, os.Remove(file), replace(file, whole)))
+	x.Host.SetAddrs(x.IP)
+	x.Start()
+	return server, x
+}
+
 func TestInstanceReturnsAfterDamageToTheAddressFile(t *testing.T) {
 	t.Parallel()
 	for name, replace := range map[string]func(file string, whole []byte) error{
@@ -80,19 +94,25 @@ func TestInstanceReturnsAfterDamageToTheAddressFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			Run(t, func(w *World) {
-				server, x := renumbering(w, "# it binds to %s")
-				x.Host.SetAddrs(w.NewIP())
-				server.awaitText("/v1/health/checks/here?token="+RootToken, "_address_lost:here", true)
-				x.Crash()
-				file := filepath.Join(x.DataDir, "serf/address")
-				whole, err := os.ReadFile(file)
-				require.NoError(w, errors.Join(err, os.Remove(file), replace(file, whole)))
-				x.Host.SetAddrs(x.IP)
-				x.Start()
+				server, x := restartWithOtherFile(w, replace)
+				require.Contains(w, x.Log(), "cannot read serf/address")
 				server.awaitInstances("here", 1)
 			})
 		})
 	}
+}
+
+// An agent cannot tell a deleted file from its first start with this release, so the guide to services has a remedy.
+func TestOperatorRemovesTheCheckAfterTheAddressFileWasDeleted(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		server, x := restartWithOtherFile(w, func(string, []byte) error { return nil })
+		x.awaitLog("Synced service: service=here")
+		require.Empty(w, server.lookup("here.service.consul", dns.TypeA).Answer)
+		body := fmt.Sprintf(`{"Node": %q, "CheckID": "_address_lost:here"}`, x.Name)
+		require.True(w, server.as(RootToken, "PUT /v1/catalog/deregister", body).OK())
+		server.awaitInstances("here", 1)
+	})
 }
 
 func TestLiteralAddressFailsInstancesOnlyOnRequest(t *testing.T) {
