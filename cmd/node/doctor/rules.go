@@ -231,8 +231,8 @@ var rules = []rule{
 			"in their logs."},
 	{"agents-unheard", Warning, "An agent cannot reach most of the Consul agents by gossip.", each(unheard), nil,
 		"If this cluster is a rehearsal, set consul_agents = false on its servers and restart them. Otherwise open port " +
-			"8301 for TCP and UDP between the Consul agents and the servers, and compare the gossip keys. If they are gone for " +
-			"good, use 'PROGRAM force-leave NAME'."},
+			"8301 for TCP and UDP between the Consul agents and the servers, and compare the gossip keys. If a Consul " +
+			"agent is gone for good, use 'PROGRAM force-leave NAME'."},
 	{"udp-lost", Warning, "Gossip probes succeed over TCP only.", each(lostUDP), nil,
 		"Open port 8301 for UDP in both directions, and check that the network does not drop UDP."},
 	misplacedServerRule,

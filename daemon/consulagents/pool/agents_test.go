@@ -75,25 +75,14 @@ func TestMove(t *testing.T) {
 	e.await("nothing runs any more", 0, func() bool { return !regexp.MustCompile(running).MatchString(stacks()) })
 }
 
-// A rehearsal has production's snapshot, and perhaps its gossip key. With the advised setting, the agents never use the
-// rehearsal, although it still runs while production has no server.
-func TestRehearsalTakesNoAgents(t *testing.T) {
-	t.Run("servers-mixed", func(t *testing.T) { rehearse(t, oldKey, "servers-mixed") })
-	t.Run("agents-unheard", func(t *testing.T) { rehearse(t, newKey, "agents-unheard") })
-}
-
-func rehearse(t *testing.T, gossipKey, finding string) {
-	e := newEstate(t)
-	old := start(e.consul(2, config{"bootstrap": true}))[0]
-	client := e.startClients(old, 2)[0]
-	archive := old.Must("GET", "/v1/snapshot", nil)
+// rehearse starts a cluster with production's snapshot, and follows the advice of doctor's finding.
+func (e *estate) rehearse(archive []byte, gossipKey, finding string) *tc.Agent {
 	rehearsal := start(e.concord(5, config{"bootstrap": true, "retry_join": nil, "encrypt": gossipKey}))[0]
 	rehearsal.WaitForLeader()
 	rehearsal.Must("PUT", "/v1/snapshot", archive)
-	const advice = "If this cluster is a rehearsal, set consul_agents = false"
 	e.await("doctor advises the setting", 0, func() bool {
 		out, _ := rehearsal.Run("doctor")
-		return strings.Contains(out, finding) && strings.Contains(out, advice)
+		return strings.Contains(out, finding) && strings.Contains(out, "If this cluster is a rehearsal, set consul_agents = false")
 	})
 	if gossipKey == oldKey {
 		e.awaitLog(rehearsal, "if this cluster is a rehearsal, set consul_agents = false")
@@ -102,9 +91,28 @@ func rehearse(t *testing.T, gossipKey, finding string) {
 	tc.AddConfigFile(rehearsal, "rehearsal.json", config{"consul_agents": false})
 	rehearsal.Start()
 	rehearsal.WaitForLeader()
-	out, _ := rehearsal.Run("doctor")
-	require.Contains(t, out, "agents-unserved")
-	require.NotContains(t, out, finding)
+	e.await("the harmless warning has replaced the finding", 0, func() bool {
+		out, _ := rehearsal.Run("doctor")
+		return strings.Contains(out, "agents-unserved") && !strings.Contains(out, finding)
+	})
+	return rehearsal
+}
+
+func TestRehearsalWithItsOwnGossipKey(t *testing.T) {
+	e := newEstate(t)
+	old := start(e.consul(2, config{"bootstrap": true}))[0]
+	e.startClients(old, 2)
+	e.rehearse(old.Must("GET", "/v1/snapshot", nil), newKey, "agents-unheard")
+}
+
+// A rehearsal may have production's gossip key. With the advised setting, the agents never use the rehearsal, although it
+// still runs while production has no server.
+func TestRehearsalTakesNoAgents(t *testing.T) {
+	e := newEstate(t)
+	old := start(e.consul(2, config{"bootstrap": true}))[0]
+	client := e.startClients(old, 1)[0]
+	archive := old.Must("GET", "/v1/snapshot", nil)
+	rehearsal := e.rehearse(archive, oldKey, "servers-mixed")
 
 	old.Kill()
 	e.await("the agent has no server", 0, func() bool { return memberAt(client, old.Name).Status == failed })

@@ -45,7 +45,7 @@ func (e *mixed) Error() string {
 		kind = "another Concord cluster"
 	}
 	return fmt.Sprintf("the pool has a server of %s, %q at %s: "+
-		"if this cluster is a rehearsal, set consul_agents = false; otherwise "+
+		"if this cluster is a rehearsal, set consul_agents = false on its servers and restart them; otherwise "+
 		"stop all servers of the other cluster first, or their agents would use both", kind, e.server.name, e.server.addr)
 }
 
