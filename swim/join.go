@@ -50,9 +50,9 @@ func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
 	n.check()
 }
 
-// AskFirst, if on is true, splits each push/pull that this member begins with an address into two steps. The first step
-// sends no claims, so the driver can see who replies, and reject the reply with TurnAway. Otherwise a member that joins
-// several addresses would become a member at all of them, even if they belong to different pools.
+// AskFirst, if on is true, splits each push/pull that this member starts by joining an address into two steps. The first
+// step sends no member states, so the driver can see who replies, and reject the reply with TurnAway. Otherwise a member
+// that joins several addresses would become a member at all of them, even if they belong to different pools.
 func (n *Node) AskFirst(on bool) { n.joins.askFirst = on }
 
 const (

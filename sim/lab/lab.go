@@ -119,7 +119,7 @@ type subject interface {
 	status(*process) *trace.Status
 }
 
-// None stands for 0 in a field of System, where 0 means the default.
+// None sets a field of System to zero. A literal 0 cannot do that, because it selects the default.
 const None = -1
 
 const maxNodes = 9

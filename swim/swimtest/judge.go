@@ -196,8 +196,8 @@ func (j *Judge) claimOf(u *swim.Update) swimspec.Claim {
 		Scope: j.scope(u.Name)}
 }
 
-// Settings converts a configuration into the settings of the specification. It leaves their field Exact false, with
-// which a judge checks only the precedence of claims and suspicions.
+// Settings converts a configuration into the settings of the specification. It leaves their field Exact false, so the
+// specification's checker verifies only which updates and suspicions of a member override its earlier state.
 func Settings(c swim.Config) swimspec.Settings {
 	c = c.WithDefaults()
 	has := func(r swim.Rules) bool { return c.Without&(r|r.Needs()) == 0 }

@@ -10,7 +10,7 @@ import (
 	"concord/store/raftlog/internal/segment"
 )
 
-// Mark is what a server knew about commits at some time. A driver may store a mark now and then, with Task.Mark. Once a
+// Mark records a server's commit position at some time. A driver may store a mark now and then, with Task.Mark. Once a
 // mark is stored, Open also notices if the log has lost its last entries, or all records of where it ends.
 type Mark struct {
 	// Committed is an entry that was committed, and durable in this log.
