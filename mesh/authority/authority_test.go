@@ -46,6 +46,7 @@ type cluster struct {
 	keeper  *Keeper
 	other   *cluster
 	trouble atomic.Value // wire.CATrouble
+	stop    func()       // ends the keeper
 
 	mu      sync.Mutex
 	m       *machine.Machine
@@ -77,10 +78,11 @@ func newCluster(t *testing.T, cfg Config, other *cluster, records ...catalog.Por
 		defer close(done)
 		c.keeper.Run(ctx)
 	}()
-	t.Cleanup(func() {
+	c.stop = func() {
 		cancel()
 		<-done
-	})
+	}
+	t.Cleanup(c.stop)
 	return c
 }
 

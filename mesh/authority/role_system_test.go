@@ -92,6 +92,7 @@ func TestRolesInVault(t *testing.T) {
 		})
 		first.signs(t, root)
 	}
+	first.stop() // Each cluster stops in turn, because a late check would restore the role that the next part deletes.
 
 	// With the narrowest policy of Consul's manual, a rehearsal changes nothing that Consul uses.
 	const signsIntermediate = `path "mesh-root/root/sign-intermediate" { capabilities = ["update"] }
@@ -111,12 +112,14 @@ func TestRolesInVault(t *testing.T) {
 		return c
 	}
 	before := consuls()
-	rehearse("wide", signsIntermediate)
+	rehearse("wide", signsIntermediate).stop()
 	require.Equal(t, before, consuls())
 
 	// A server of concord.6 may become the leader, and cannot sign with Consul's settings.
-	mixed := Config{Datacenter: "dc1", Mixed: func(context.Context) bool { return true }}
-	newCluster(t, mixed, nil, asConsulSaves(a, v.approle("mixed", signsIntermediate))...).finds(t, false, "")
+	mixed := newCluster(t, Config{Datacenter: "dc1", Mixed: func(context.Context) bool { return true }}, nil,
+		asConsulSaves(a, v.approle("mixed", signsIntermediate))...)
+	mixed.finds(t, false, "")
+	mixed.stop()
 	require.Equal(t, false, v.get(sharedRole)["use_csr_sans"])
 
 	for name, policy := range map[string]string{
@@ -146,6 +149,7 @@ func TestRolesInVault(t *testing.T) {
 		c.finds(t, false, "")
 		c.signs(t, root)
 		require.Equal(t, true, v.get(sharedRole)["use_csr_sans"])
+		c.stop()
 	}
 }
 
