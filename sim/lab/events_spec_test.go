@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/tier"
+	"concord/sim/trace"
 	tracejudge "concord/sim/trace/judge"
 )
 
@@ -13,11 +14,45 @@ import (
 func TestEventsOfAMachinePassTheJudge(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(tier.Size(3, 200)) {
-		run, err := storeSystem("").Run(seed)
-		require.NoError(t, err)
-		r, err := tracejudge.Trace(run.events(), nil)
-		require.NoError(t, err)
-		require.Nil(t, r.Wrong, "seed %d", seed)
-		require.Positive(t, r.Steps)
+		requireJudgePasses(t, storeEvents(t, seed), seed)
 	}
+}
+
+func TestTransferAmidABatchPassesTheJudge(t *testing.T) {
+	t.Parallel()
+	for seed, found := uint64(0), 0; found < 2; seed++ {
+		require.Less(t, seed, uint64(200), "too few runs have a TimeoutNow amid a batch")
+		if events := storeEvents(t, seed); hasTransferAmidABatch(events) {
+			requireJudgePasses(t, events, seed)
+			found++
+		}
+	}
+}
+
+// hasTransferAmidABatch tells whether a server gets a TimeoutNow, directly followed by another message.
+func hasTransferAmidABatch(events []trace.Event) bool {
+	orders := map[uint64]bool{}
+	for i, e := range events[:len(events)-1] {
+		if e.Kind == trace.Send && e.Type == "TimeoutNow" {
+			orders[e.ID] = true
+		}
+		if next := events[i+1]; e.Kind == trace.Deliver && orders[e.ID] &&
+			next.Kind == trace.Deliver && next.Node == e.Node && next.ID != e.ID {
+			return true
+		}
+	}
+	return false
+}
+
+func storeEvents(t *testing.T, seed uint64) []trace.Event {
+	run, err := storeSystem("").Run(seed)
+	require.NoError(t, err)
+	return run.events()
+}
+
+func requireJudgePasses(t *testing.T, events []trace.Event, seed uint64) {
+	r, err := tracejudge.Trace(events, nil)
+	require.NoError(t, err)
+	require.Nil(t, r.Wrong, "seed %d", seed)
+	require.Positive(t, r.Steps)
 }

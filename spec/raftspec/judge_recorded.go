@@ -52,6 +52,8 @@ func (j *Judge) JudgeRecorded(r *Recorded) *spec.Violation {
 		j.recordedChanges(r)
 	} else if r.Foreign != nil {
 		j.presumeElection(r)
+	} else {
+		j.presumeTransfer(r)
 	}
 	j.save(r, 0)
 	j.confirmReads()
@@ -196,6 +198,15 @@ func (j *Judge) presume(m *Message) {
 		}
 	default:
 		j.receive(m)
+	}
+}
+
+// presumeTransfer explains a campaign that a TimeoutNow has begun amid a batch of inputs, if the later state shows that
+// campaign. Otherwise the batch's last input would have to explain the campaign, and no leader would have ordered it.
+func (j *Judge) presumeTransfer(r *Recorded) {
+	s, st, m := &j.server, r.State, r.Received
+	if m != nil && m.Type == TimeoutNow && m.Term == s.term && st.Term == s.term+1 && st.Vote == s.id {
+		j.learn(campaign, Args{Message: m})
 	}
 }
 
