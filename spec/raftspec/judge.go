@@ -34,6 +34,9 @@ type Judge struct {
 	server Server
 	step   *Step // while it is judged
 	args   Args  // of the present action, kept here to spare an allocation for each
+
+	// order is the newest TimeoutNow amid the current batch of inputs, which may explain a campaign at the batch's end.
+	order *Message
 }
 
 // NewJudge returns the judge of a server whose first step is yet to come.
@@ -104,6 +107,8 @@ func (j *Judge) elections() {
 	switch {
 	case m != nil && m.Type == TimeoutNow:
 		j.takeIf(campaigns, campaign, Args{Message: m})
+	case campaigns && j.order != nil && j.enabled(campaign, Args{Message: j.order}):
+		j.take(campaign, Args{Message: j.order})
 	case campaigns || s.role == PreCandidate:
 		j.takeIf(campaigns, campaign, Args{})
 	}

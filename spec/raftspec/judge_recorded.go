@@ -50,10 +50,11 @@ func (j *Judge) JudgeRecorded(r *Recorded) *spec.Violation {
 	j.recordedInput(r)
 	if !r.Early {
 		j.recordedChanges(r)
+		j.order = nil
 	} else if r.Foreign != nil {
 		j.presumeElection(r)
 	} else {
-		j.presumeTransfer(r)
+		j.noteOrder(r.Received)
 	}
 	j.save(r, 0)
 	j.confirmReads()
@@ -201,12 +202,12 @@ func (j *Judge) presume(m *Message) {
 	}
 }
 
-// presumeTransfer explains a campaign that a TimeoutNow has begun amid a batch of inputs, if the later state shows that
-// campaign. Otherwise the batch's last input would have to explain the campaign, and no leader would have ordered it.
-func (j *Judge) presumeTransfer(r *Recorded) {
-	s, st, m := &j.server, r.State, r.Received
-	if m != nil && m.Type == TimeoutNow && m.Term == s.term && st.Term == s.term+1 && st.Vote == s.id {
-		j.learn(campaign, Args{Message: m})
+// noteOrder remembers a TimeoutNow amid a batch. It does not begin the campaign yet, because the server may have ignored
+// that order, and gone on in its term.
+func (j *Judge) noteOrder(m *Message) {
+	if m != nil && m.Type == TimeoutNow && m.Term == j.server.term &&
+		(j.order == nil || j.order.Term < m.Term || j.order.SentAt < m.SentAt) {
+		j.order = new(*m)
 	}
 }
 
