@@ -37,6 +37,8 @@ type Judge struct {
 
 	// order is the newest TimeoutNow amid the current batch of inputs, which may explain a campaign at the batch's end.
 	order *Message
+	// preVotes are a quorum that the server has had amid the current batch. They too may explain such a campaign.
+	preVotes []Message
 }
 
 // NewJudge returns the judge of a server whose first step is yet to come.

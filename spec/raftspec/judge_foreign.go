@@ -75,11 +75,8 @@ func (j *Judge) presumeElection(r *Recorded) {
 		j.learn(campaign, Args{Message: m})
 	case campaigns && m.Type == PreVoteReply && s.role == PreCandidate:
 		j.learn(campaign, Args{})
-	case m.Type == VoteReply && s.role == Candidate && (r.State.Term > s.term || r.State.Role != Candidate):
-		if electionQuorum.Holds(s, nil) {
-			j.save(r, needsTerm)
-			j.learn(lead, Args{})
-		}
+	default:
+		j.presumeVictory(r)
 	}
 }
 

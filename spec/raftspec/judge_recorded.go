@@ -1,6 +1,7 @@
 package raftspec
 
 import (
+	"maps"
 	"slices"
 
 	"concord/spec"
@@ -49,12 +50,14 @@ func (j *Judge) JudgeRecorded(r *Recorded) *spec.Violation {
 	}
 	j.recordedInput(r)
 	if !r.Early {
+		j.recountPreVotes(r.State)
 		j.recordedChanges(r)
-		j.order = nil
+		j.order, j.preVotes = nil, nil
 	} else if r.Foreign != nil {
 		j.presumeElection(r)
 	} else {
 		j.noteOrder(r.Received)
+		j.presumeVictory(r)
 	}
 	j.save(r, 0)
 	j.confirmReads()
@@ -96,6 +99,7 @@ func (j *Judge) recordedInput(r *Recorded) {
 	} else if s.role == Leader && st.Term > s.term && (!r.Early || m != nil && m.Term > s.term) {
 		j.lastActs(r)
 	}
+	j.notePreVotes(r)
 	if m != nil && m.Type == Append {
 		j.installBefore(r)
 	}
@@ -208,6 +212,42 @@ func (j *Judge) noteOrder(m *Message) {
 	if m != nil && m.Type == TimeoutNow && m.Term == j.server.term &&
 		(j.order == nil || j.order.Term < m.Term || j.order.SentAt < m.SentAt) {
 		j.order = new(*m)
+	}
+}
+
+// presumeVictory explains a victory amid a batch, which a later input of the batch may end.
+func (j *Judge) presumeVictory(r *Recorded) {
+	s, st, m := &j.server, r.State, r.Received
+	counts := m != nil && m.Type == VoteReply && s.role == Candidate
+	if counts && (st.Term > s.term || st.Role != Candidate) && electionQuorum.Holds(s, nil) {
+		j.save(r, needsTerm)
+		j.learn(lead, Args{})
+	}
+}
+
+// notePreVotes remembers a quorum of pre-votes before a message of the old leader voids them. If the server has not
+// accepted that message, it may have begun its campaign earlier in the batch.
+func (j *Judge) notePreVotes(r *Recorded) {
+	s := &j.server
+	if r.Response == Accepted && r.Received.Type == Append {
+		j.preVotes = nil
+	} else if s.role == PreCandidate && s.settings.PreVote && preVoteQuorum.Holds(s, &Args{}) {
+		j.preVotes = j.preVotes[:0]
+		for _, id := range slices.Sorted(maps.Keys(s.votes)) {
+			j.preVotes = append(j.preVotes, Message{Type: PreVoteReply, From: id, Term: s.term + 1})
+		}
+	}
+}
+
+// recountPreVotes restores the noted pre-votes, if the batch ends in a campaign that needs them.
+func (j *Judge) recountPreVotes(st *State) {
+	s := &j.server
+	if len(j.preVotes) == 0 || s.role != Follower || st.Term <= s.term || st.Role != Candidate && st.Role != Leader {
+		return
+	}
+	j.learn(preCampaign, Args{})
+	for i := range j.preVotes {
+		j.learn(countVote, Args{Message: &j.preVotes[i]})
 	}
 }
 
