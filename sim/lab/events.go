@@ -32,7 +32,14 @@ func (t *tracer) add(h *host, kind trace.Kind, text string) {
 	if h != nil {
 		node = string(h.env.Self)
 	}
-	t.Add(t.w.time.Now(), kind, node, text)
+	if t.Add(t.w.time.Now(), kind, node, text); h != nil {
+		t.noteClock(h)
+	}
+}
+
+// noteClock adds the host's own clock to the last event. The judge compares the times in messages with that clock.
+func (t *tracer) noteClock(h *host) {
+	t.Annotate(t.w.time.Now(), string(h.env.Self), h.Now(), nil, nil)
 }
 
 // start records a start, and whether it is from another disk than the last.
@@ -41,6 +48,7 @@ func (t *tracer) start(h *host) {
 		replaced := t.disks[h] != nil && t.disks[h] != h.disk
 		t.disks[h] = h.disk
 		t.Append(t.w.time.Now(), trace.Event{Kind: trace.Start, Node: string(h.env.Self), NewDisk: replaced})
+		t.noteClock(h)
 	}
 }
 
@@ -75,9 +83,10 @@ func (t *tracer) repeat(to *host, e transport.Envelope) {
 	}
 }
 
-func (t *tracer) deliver(id uint64) {
+func (t *tracer) deliver(h *host, id uint64) {
 	if t != nil {
 		t.Deliver(t.w.time.Now(), id)
+		t.noteClock(h)
 	}
 }
 

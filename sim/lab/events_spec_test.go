@@ -2,6 +2,7 @@ package lab
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,6 +17,22 @@ func TestEventsOfAMachinePassTheJudge(t *testing.T) {
 	for seed := range uint64(tier.Size(3, 200)) {
 		requireJudgePasses(t, storeEvents(t, seed), seed)
 	}
+}
+
+// Without the clocks, the judge cannot tell in which state a leader made a TimeoutNow.
+func TestEventsTellTheClockOfEachNode(t *testing.T) {
+	t.Parallel()
+	ahead, appends := map[string]time.Duration{}, 0
+	for _, e := range storeEvents(t, 0) {
+		if e.Clock != nil {
+			ahead[e.Node] = *e.Clock - e.Time
+		}
+		if e.Kind == trace.Send && e.Type == "Append" {
+			require.Equal(t, e.SentAt, e.Time+ahead[e.Node], "message %d", e.ID)
+			appends++
+		}
+	}
+	require.Positive(t, appends)
 }
 
 func TestTransferAmidABatchPassesTheJudge(t *testing.T) {

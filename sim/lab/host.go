@@ -318,7 +318,7 @@ func (h *host) Deliver(e transport.Envelope) {
 	}
 	id := h.arriving
 	h.input(func() {
-		if h.w.tracer.deliver(id); h.w.time.Log != nil {
+		if h.w.tracer.deliver(h, id); h.w.time.Log != nil {
 			h.w.time.Logf("%s → %s: %s", e.From, h.env.Self, h.subject.describe(e.Payload))
 		}
 		h.node.OnMessage(e.From, e.Payload)
