@@ -10,7 +10,7 @@ import (
 
 // Version is the version of Concord. It begins with the version of the Consul whose API it serves, because clients and
 // tools read that.
-const Version = "1.22.0+concord.7"
+const Version = "1.22.0+concord.8"
 
 // Revision is the commit it was built from, if the build knows.
 func Revision() string {
