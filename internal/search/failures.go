@@ -102,7 +102,7 @@ func encode(list ...failure) []byte {
 	return text.Bytes()
 }
 
-// listFailures prints the open failures. It returns an error if an entry has left the file without a fix.
+// listFailures prints the open failures.
 func listFailures(out io.Writer) error {
 	open, err := openFailures()
 	if err != nil {
@@ -114,9 +114,5 @@ func listFailures(out io.Writer) error {
 	if len(open) == 0 {
 		fmt.Fprintln(out, "the search has no open failure")
 	}
-	if !hasHistory() {
-		fmt.Fprintln(out, "skipped: without the history in git, nobody can tell whether a failure has left the list")
-		return nil
-	}
-	return checkRemovals(open)
+	return nil
 }

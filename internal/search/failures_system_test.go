@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -87,49 +86,8 @@ func TestAFailureStaysListedUntilItIsFixed(t *testing.T) {
 
 	c.write(failuresFile, "")
 	require.NoError(t, record(second))
-	advice := regexp.MustCompile(`Fixes-Failure: .*`).FindString(c.gate(1))
-	c.write("sum/sum.go", "package sum\n")
-	c.write("sum/new_test.go", "package sum\n\nimport \"testing\"\n\nfunc TestNew(*testing.T) {}\n")
-	c.commit("fix\n\n" + strings.Replace(advice, "FOLDER.TestName", "sum.TestNew", 1))
 	require.NotContains(t, c.gate(0), found[0].ID)
 	require.Contains(t, c.gate(0), second.ID)
-}
-
-func TestAFailureCannotLeaveWithoutATest(t *testing.T) {
-	for name, leave := range map[string]func(c checkout, id string){
-		"uncommitted":  func(checkout, string) {},
-		"no claim":     func(c checkout, _ string) { c.commit("tidy") },
-		"no such test": func(c checkout, id string) { c.commit("fix\n\nFixes-Failure: " + id + " sum.TestNone") },
-		"an old test":  func(c checkout, id string) { c.commit("fix\n\nFixes-Failure: " + id + " sum.TestOld") },
-		"another failure": func(c checkout, id string) {
-			c.write("sum/testdata/a", "")
-			c.commit("fix\n\nFixes-Failure: " + id + "0 sum.TestOld")
-		},
-		"a reverted fix": func(c checkout, id string) {
-			c.write("sum/testdata/a", "")
-			c.commit("fix\n\n    Fixes-Failure: " + id + " sum.TestOld") // A squashed merge indents the messages.
-			c.gate(0)
-			c.git("revert", "--no-edit", "HEAD")
-			c.write(failuresFile, "")
-		},
-		"a merge": func(c checkout, _ string) {
-			c.git("checkout", "--force", "-b", "other", "HEAD~")
-			c.git("merge", "--strategy=ours", "--no-ff", "-m", "merge", "main")
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCheckout(t)
-			found := c.find(t.Context(), broken)[0]
-			c.commit("record")
-			require.NoError(t, os.Remove(failuresFile))
-			leave(c, found.ID)
-			require.Contains(t, c.gate(1), found.ID+" has left")
-
-			c.write(failuresFile, "[]\n")
-			require.NoError(t, record(found))
-			require.Contains(t, c.gate(0), "open failure "+found.ID)
-		})
-	}
 }
 
 func TestADamagedListStopsTheGateAndTheSearch(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"concord/internal/escape"
 )
 
 var failingInput = regexp.MustCompile(`Failing input written to (testdata/fuzz/(\w+/\w+))`)
@@ -24,6 +26,6 @@ func failingInputCommand(folder, output string) (command, file string) {
 		return "", ""
 	}
 	write := append([]string{"printf", `%s\n`}, strings.Split(strings.TrimSpace(string(input)), "\n")...)
-	return fmt.Sprintf("mkdir -p %s && %s >%s && go test ./%s -run=%s", path.Dir(file), shellLine(write), file, folder,
+	return fmt.Sprintf("mkdir -p %s && %s >%s && go test ./%s -run=%s", path.Dir(file), escape.Shell(write...), file, folder,
 		found[2]), file
 }

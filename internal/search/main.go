@@ -2,7 +2,7 @@
 //
 //	go run ./internal/search -budget=1h    searches until the time is up
 //	go run ./internal/search -share=TEXT   runs the few jobs that the text selects, such as the hash of a commit's tree
-//	go run ./internal/search -failures     lists the open failures, and checks that none has left without a fix
+//	go run ./internal/search -failures     lists the open failures
 //
 // It reports what it covered, and appends each failure to failures.yaml. The exit code is 1 if a job or the check
 // failed or the search was interrupted, and 2 for a wrong command line.
@@ -48,7 +48,7 @@ func parse(args []string, out io.Writer) (options, error) {
 	flags.SetOutput(out)
 	flags.DurationVar(&o.budget, "budget", 0, "how long to search, with new seeds each time")
 	flags.StringVar(&share, "share", "", "run the few jobs and the seeds that this `text` selects")
-	flags.BoolVar(&o.failures, "failures", false, "list the open failures, and check that none has left without a fix")
+	flags.BoolVar(&o.failures, "failures", false, "list the open failures")
 	flags.Func("only", "run only the jobs whose name matches this regular `expression`", func(s string) (err error) {
 		o.only, err = regexp.Compile(s)
 		return err

@@ -10,9 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
+
+	"concord/internal/escape"
 
 	"concord/internal/subprocess"
 )
@@ -96,7 +97,7 @@ func (r *runner) keep(t task, output string) {
 	folder, _, _ := strings.Cut(t.job.name, ".Fuzz")
 	again, input := failingInputCommand(folder, output)
 	name := t.kind.nameOf(t.job)
-	r.failed[name] = newFailure(name, r.commit, cmp.Or(again, shellLine(t.words("/tmp/concord-corpus"))), output)
+	r.failed[name] = newFailure(name, r.commit, cmp.Or(again, escape.Shell(t.words("/tmp/concord-corpus")...)), output)
 	if strings.HasSuffix(r.commit, uncommitted) && compilerError.MatchString(output) {
 		fmt.Fprintln(r.out, "not recorded, because the uncommitted changes do not compile")
 		return
@@ -118,18 +119,6 @@ func outputOf(ctx context.Context, words []string) ([]byte, error) {
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()
 	return out.Bytes(), err
-}
-
-var plainWord = regexp.MustCompile(`^[\w./,=-]+$`)
-
-func shellLine(words []string) string {
-	quoted := slices.Clone(words)
-	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(quoted, " ")
 }
 
 func (k *kind) amount(size int) string {
