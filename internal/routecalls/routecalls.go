@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -29,6 +30,46 @@ type Call struct {
 	AllNames bool // the permissions are needed for all names
 	Awaits   bool // what it shows arrives in the background
 	Endless  bool // the response is a stream, so only its status counts
+
+	Read *Read // One call of each GET route has it.
+}
+
+// Read has the cases of a GET route for the tests that have records of their own.
+type Read struct {
+	// For the test that all callers get the same response:
+	Streams bool // A stream can follow it.
+	Varies  bool // No two responses are equal, so only their statuses are compared.
+	// RPC is the method of Consul's agents, if there is one. Arg is its argument for the name in the path.
+	RPC, Arg string
+	// Reply is the path within the reply to what the route has as its body. Empty: the whole reply.
+	Reply string
+
+	// Costly are the forms that touch as much as they can, for the test of costs. Growth has each form that reads other
+	// records, for the test of growth. Both list paths after /v1/, where "=" is the path of the call itself.
+	Costly, Growth string
+	CostlyStatus   int // 0: 200
+}
+
+const same = "="
+
+// OtherForm is a Reply from which Consul's agent computes the body. Only errors and metadata are compared.
+const OtherForm = "?"
+
+// Reads returns the calls that have a Read.
+func Reads() []Call {
+	return slices.DeleteFunc(slices.Clone(All), func(c Call) bool { return c.Read == nil })
+}
+
+// Requests returns a request for each path in a list of c.Read.
+func (c Call) Requests(paths string) (all []string) {
+	for _, path := range strings.Fields(paths) {
+		if path == same {
+			all = append(all, c.Request)
+		} else {
+			all = append(all, "GET /v1/"+path)
+		}
+	}
+	return all
 }
 
 // Values are those of $NAME in requests. The test sets $agent, $gossip, $domain, $invitation and

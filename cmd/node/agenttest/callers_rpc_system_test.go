@@ -17,6 +17,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/routecalls"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -48,8 +50,8 @@ func (r comparedRead) asRPC() (method, reply string, args rpcArgs) {
 		"TokenIDType": "accessor", "Operation": "list", "Check": pair,
 		"Source": rpcArgs{"Datacenter": "dc1", "Node": p.Get("near"), "Ip": "127.0.0.1"},
 		"Match":  rpcArgs{"Type": p.Get("by"), "Entries": []rpcArgs{{"Name": cmp.Or(name, p.Get("name"))}}}}
-	if r.arg != "" {
-		args[r.arg] = name
+	if r.Arg != "" {
+		args[r.Arg] = name
 	}
 	if key, value, has := strings.Cut(p.Get("node-meta"), ":"); has {
 		args["NodeMetaFilters"] = rpcArgs{key: value}
@@ -66,12 +68,12 @@ func (r comparedRead) asRPC() (method, reply string, args rpcArgs) {
 		args["Exact"] = pair
 	case r.route == "acl/token/self":
 		args["TokenID"], args["TokenIDType"] = r.secret, "secret"
-	case r.rpc == "ConfigEntry.Get":
+	case r.RPC == "ConfigEntry.Get":
 		if args["Kind"], args["Name"], _ = strings.Cut(name, "/"); args["Name"] == "" {
 			return "ConfigEntry.List", "Entries", args
 		}
 	}
-	return r.rpc, r.reply, args
+	return r.RPC, r.Reply, args
 }
 
 // called makes a read at the server port. An RPC has no status: it fails with the text of the GET, or finds nothing.
@@ -102,7 +104,7 @@ func (f *callerFixture) called(r comparedRead, plain Response) (want, got respon
 			}
 		}
 	}
-	if field == otherForm {
+	if field == routecalls.OtherForm {
 		return want, got
 	}
 	all, prefix := responseParts{}, strings.TrimSuffix("."+field, ".")

@@ -28,7 +28,7 @@ import (
 // permissions, and odd names. Status, body and metadata must be equal, except for the differences that
 // callers_differences_system_test.go lists. The gRPC calls of Consul's agents and their snapshots are not compared.
 //
-// TestEveryReadNamesItsCallers fails until a new GET has a row in readRoutes.
+// TestEveryReadNamesItsCallers fails until a new GET has a Read in routecalls.All.
 func TestAllCallersGetTheSameResponse(t *testing.T) {
 	t.Parallel()
 	routes := documentedRoutes(t)
@@ -85,7 +85,7 @@ type callerFixture struct {
 
 // comparedRead is one request, which each caller makes in its own way.
 type comparedRead struct {
-	readRoute
+	routecalls.Read
 	route, secret string
 	url           *url.URL
 }
@@ -152,9 +152,9 @@ type readCaller func(r comparedRead, plain Response) (want, got responseParts)
 func (f *callerFixture) compare(route, path string, secrets map[string]string) {
 	u, err := url.Parse(path)
 	require.NoError(f.w, err)
-	r := comparedRead{readRoute: readRoutes[route], route: route, url: u}
+	r := comparedRead{Read: readRoutes[route], route: route, url: u}
 	callers := map[string]readCaller{"blocking": f.blocking("close"), "parked": f.blocking("keep-alive"), "stream": f.streamed}
-	if f.consul != nil && f.agent == f.others["server"] && r.rpc != "" && !r.needsHTTP() {
+	if f.consul != nil && f.agent == f.others["server"] && r.RPC != "" && !r.needsHTTP() {
 		callers["rpc"] = f.called
 	}
 	for _, token := range slices.Sorted(maps.Keys(secrets)) {
@@ -199,7 +199,7 @@ var timeOfRequest = regexp.MustCompile(`"UpdatedAt":".*?"`)
 
 func (r comparedRead) httpParts(resp Response) responseParts {
 	parts := responseParts{"status": fmt.Sprint(resp.Status)}
-	if r.varies {
+	if r.Varies {
 		return parts
 	}
 	parts["body"] = resp.Body
@@ -232,7 +232,7 @@ func (f *callerFixture) streamed(r comparedRead, plain Response) (want, got resp
 	resp := f.openStream(r.url.String(), r.secret)
 	defer resp.Body.Close()
 	switch status := (responseParts{"status": fmt.Sprint(resp.StatusCode)}); {
-	case !r.streams || r.needsHTTP():
+	case !r.Streams || r.needsHTTP():
 		return responseParts{"status": "400"}, status
 	case r.secret == unknownSecret: // That ends the whole stream, even if the read needs no token.
 		return responseParts{"status": "403"}, status

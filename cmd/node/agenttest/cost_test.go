@@ -216,7 +216,7 @@ func TestEveryRouteHasACostlyCall(t *testing.T) {
 	t.Parallel()
 	routes, left := allRoutes(t)
 	for _, r := range routes {
-		assert.NotEmpty(t, r.calls, "add a call of %s to costlyCalls", r.name)
+		assert.NotEmpty(t, r.calls, "add a call of %s to costlyCalls, or to Costly in routecalls.All", r.name)
 	}
 	assert.Empty(t, left)
 	t.Logf("%d routes, %d calls, %d kinds of commands", len(routes), len(costlyCalls), len(catalog.Commands()))

@@ -12,10 +12,16 @@ import (
 	"concord/daemon/consulagents/pb"
 	"concord/daemon/consulagents/rpc"
 	"concord/daemon/consulagents/subscribe"
+	"concord/internal/routecalls"
 )
 
 // growthCases are all readers. A route or a method with several forms has a case for each form that reads other records.
 func growthCases() (all []growthCase) {
+	for _, c := range routecalls.Reads() {
+		for _, request := range c.Requests(c.Read.Growth) {
+			all = append(all, overHTTP(request))
+		}
+	}
 	for line := range strings.Lines(strings.TrimSpace(growthRequests)) {
 		all = append(all, overHTTP(strings.TrimSpace(line)))
 	}
@@ -33,137 +39,13 @@ func growthCases() (all []growthCase) {
 		overGRPC("GetResolvedExportedServices", nil))
 }
 
+// growthRequests read with another method than GET.
 const growthRequests = `
-	GET /v1/kv/home/key
-	GET /v1/kv/home/?recurse
-	GET /v1/kv/?keys&separator=/
-	GET /v1/kv/units/?keys
-	GET /v1/history?name=home/key
-	GET /v1/history/status
-	GET /v1/stream?read=/v1/health/service/web
 	POST /v1/stream {"Reads":[{"Path":"/v1/kv/home/key"}]}
 	PUT /v1/txn [{"KV":{"Verb":"get-tree","Key":"home/"}},{"Node":{"Verb":"get","Node":{"Node":"home"}}}]
-	GET /v1/openapi.json
-	GET /v1/snapshot
-	GET /v1/event/list
-	GET /v1/catalog/datacenters
-	GET /v1/catalog/nodes
-	GET /v1/catalog/nodes?node-meta=rack:home
-	GET /v1/catalog/nodes?filter=Meta.rack==home
-	GET /v1/catalog/services
-	GET /v1/catalog/services?node-meta=rack:home
-	GET /v1/catalog/services?filter=ServiceName==web
-	GET /v1/catalog/service/web
-	GET /v1/catalog/connect/web
-	GET /v1/catalog/node/home
-	GET /v1/catalog/node-services/home
-	GET /v1/catalog/gateway-services/entry
-	GET /v1/catalog/gateway-services/exit
-	GET /v1/health/node/home
-	GET /v1/health/checks/web
-	GET /v1/health/state/any
-	GET /v1/health/state/warning
-	GET /v1/health/state/any?node-meta=rack:home
-	GET /v1/health/state/any?filter=Status==warning
-	GET /v1/health/service/web
-	GET /v1/health/service/web?near=home
-	GET /v1/health/service/web?peer=east
-	GET /v1/health/connect/web
-	GET /v1/health/connect/web?merge-central-config
-	GET /v1/health/ingress/web
-	GET /v1/coordinate/datacenters
-	GET /v1/coordinate/nodes
-	GET /v1/coordinate/node/home
-	GET /v1/session/info/$session
-	GET /v1/session/node/home
-	GET /v1/session/list
-	GET /v1/query
-	GET /v1/query/$query
-	GET /v1/query/web/execute
-	GET /v1/query/web/explain
-	GET /v1/agent/self
-	GET /v1/agent/version
-	GET /v1/agent/ready
-	GET /v1/agent/host
-	GET /v1/agent/handshakes
-	GET /v1/agent/metrics
-	GET /v1/agent/metrics/certificates
-	GET /v1/agent/members
-	GET /v1/agent/services
-	GET /v1/agent/service/own
-	GET /v1/agent/health/service/id/own
-	GET /v1/agent/health/service/name/own
-	GET /v1/agent/checks
-	GET /v1/agent/connect/ca/roots
-	GET /v1/agent/connect/ca/leaf/own
 	POST /v1/agent/connect/authorize {"Target":"web","ClientCertURI":"spiffe://a.consul/ns/default/dc/dc1/svc/front"}
-	GET /v1/status/leader
-	GET /v1/status/peers
-	GET /v1/operator/raft/configuration
-	GET /v1/operator/autopilot/configuration
-	GET /v1/operator/autopilot/health
-	GET /v1/operator/autopilot/state
-	GET /v1/operator/upgrade
-	GET /v1/operator/keyring
-	GET /v1/operator/clients
-	GET /v1/operator/usage
-	GET /v1/acl/replication
-	GET /v1/acl/tokens
-	GET /v1/acl/tokens?policy=$policy
-	GET /v1/acl/token/self
-	GET /v1/acl/token/$token?expanded
-	GET /v1/acl/policies
-	GET /v1/acl/policy/name/web
-	GET /v1/acl/policy/$policy
-	GET /v1/acl/roles
-	GET /v1/acl/roles?policy=$policy
-	GET /v1/acl/role/name/web
-	GET /v1/acl/role/$role
-	GET /v1/acl/auth-methods
-	GET /v1/acl/auth-method/ci
-	GET /v1/acl/binding-rules
-	GET /v1/acl/binding-rules?authmethod=ci
-	GET /v1/acl/binding-rule/$rule
-	GET /v1/acl/templated-policies
-	GET /v1/acl/templated-policy/name/builtin/dns
 	POST /v1/internal/acl/authorize [{"Resource":"acl","Access":"read"}]
-	GET /v1/internal/federation-states
-	GET /v1/internal/federation-states/mesh-gateways
-	GET /v1/internal/federation-state/dc1
-	GET /v1/internal/config-replication
-	GET /v1/internal/rpc/methods
-	GET /v1/internal/ui/nodes
-	GET /v1/internal/ui/node/home?verdict
-	GET /v1/internal/ui/services
-	GET /v1/internal/ui/exported-services?peer=east
-	GET /v1/internal/ui/catalog-overview
-	GET /v1/internal/ui/health
-	GET /v1/internal/ui/health/services
-	GET /v1/internal/ui/health/service/web
-	GET /v1/internal/ui/gateway-services-nodes/entry?verdict
-	GET /v1/internal/ui/gateway-intentions/entry
-	GET /v1/internal/ui/service-topology/web?kind=&verdict
-	GET /v1/internal/ui/service-topology/entry?kind=ingress-gateway
-	GET /v1/internal/ui/locks
-	GET /v1/internal/ui/locks?session=$session
-	GET /v1/internal/ui/members
-	GET /v1/internal/ui/log
-	GET /v1/config/service-defaults
-	GET /v1/config/service-defaults/web
-	GET /v1/connect/ca/roots
-	GET /v1/connect/ca/configuration
-	GET /v1/connect/intentions
-	GET /v1/connect/intentions/match?by=destination&name=web
-	GET /v1/connect/intentions/match?by=source&name=front
-	GET /v1/connect/intentions/check?source=front&destination=web
-	GET /v1/connect/intentions/exact?source=front&destination=web
-	GET /v1/connect/intentions/$intention
-	GET /v1/discovery-chain/web
-	POST /v1/discovery-chain/web {"OverrideProtocol":"http"}
-	GET /v1/exported-services
-	GET /v1/imported-services
-	GET /v1/peering/east
-	GET /v1/peerings`
+	POST /v1/discovery-chain/web {"OverrideProtocol":"http"}`
 
 // routesWithoutState have no case: they pass on a log, metrics or another server's response, as time goes by.
 var routesWithoutState = []string{"/v1/agent/monitor", "/v1/agent/metrics/stream", "/v1/internal/ui/metrics-proxy/{path}"}
@@ -271,7 +153,7 @@ func TestGrowthCoversEveryRead(t *testing.T) {
 		}
 	}
 	for _, r := range apiendpoint.Routes() {
-		assert.True(t, r.Method != "GET" || slices.Contains(routes, r.Pattern), "add GET %s to growthRequests", r.Pattern)
+		assert.True(t, r.Method != "GET" || slices.Contains(routes, r.Pattern), "GET %s needs Growth in routecalls.All", r.Pattern)
 	}
 	for _, m := range slices.Concat(rpc.Methods(), subscribe.Paths()) {
 		assert.True(t, slices.Contains(methods, path.Base(m)), "add %s to growthCases, or to writingMethods", m)

@@ -1,0 +1,102 @@
+package routecalls
+
+const (
+	exactIntention = "/v1/connect/intentions/exact?source=in-a&destination=in-b"
+	oldIntention   = `{"SourceName":"in-c","DestinationName":"in-d","Action":"deny"}`
+	otherGateway   = `{"Kind":"terminating-gateway","Name":"in-exit"}`
+)
+
+var meshCalls = []Call{
+	{Request: `PUT /v1/config {"Kind":"service-defaults","Name":"in-a"}`, Only: "service:write"},
+	{Request: `PUT /v1/config?cas=1 {"Kind":"service-defaults","Name":"in-a"}`, Only: "service:write", Shows: "true"},
+	{Request: `PUT /v1/config {"Kind":"service-intentions","Name":"in-a","Sources":[{"Name":"b","Action":"deny"}]}`,
+		Only: "intentions:write"},
+	{Request: `PUT /v1/config {"Kind":"exported-services","Name":"default",
+		"Services":[{"Name":"in-web","Consumers":[{"Peer":"partner"}]},{"Name":"out-web","Consumers":[{"Peer":"partner"}]}]}`,
+		Only: "mesh:write"},
+	{Request: "PUT /v1/config " + otherGateway, Only: "mesh:write"},
+	{Request: "PUT /v1/config?cas=1 " + otherGateway, Only: "mesh:write"},
+	{Request: `PUT /v1/config {"Kind":"rate-limit","Name":"global","Config":{"ReadRate":100000}}`,
+		Only: "operator:write"},
+	{Request: "GET /v1/config/service-defaults", Only: "service:read", Shows: "in-a",
+		Read: &Read{Streams: true, RPC: "ConfigEntry.Get", Reply: "Entry", Costly: same,
+			Growth: "= config/service-defaults/web"}},
+	{Request: "GET /v1/config/service-intentions/in-a", Only: "intentions:read", Shows: "in-a"},
+	{Request: "GET /v1/config/exported-services/default", Only: "mesh:read", Shows: "in-web"},
+	{Request: "GET /v1/config/rate-limit/global", Only: "operator:read", Shows: "100000"},
+	{Request: "DELETE /v1/config/service-defaults/in-a", Only: "service:write"},
+	{Request: "DELETE /v1/config/service-intentions/in-a", Only: "intentions:write"},
+	{Request: "DELETE /v1/config/terminating-gateway/in-exit?cas=1", Only: "mesh:write", Shows: "false"},
+	{Request: "DELETE /v1/config/terminating-gateway/in-exit", Only: "mesh:write"},
+	{Request: "DELETE /v1/config/rate-limit/global", Only: "operator:write"},
+
+	{Request: "GET /v1/connect/ca/roots", Shows: "CERTIFICATE",
+		Read: &Read{Streams: true, RPC: "ConnectCA.Roots", Costly: same, Growth: same}},
+	{Request: "GET /v1/connect/ca/configuration", Read: &Read{RPC: "ConnectCA.ConfigurationGet", Costly: same, Growth: same}},
+	{Request: "PUT /v1/connect/ca/configuration $response", Before: "GET /v1/connect/ca/configuration"},
+	{Request: "GET /v1/connect/intentions", Shows: "$intention",
+		Read: &Read{Streams: true, RPC: "Intention.List", Reply: "Intentions", Costly: same, Growth: same}},
+	{Request: "POST /v1/connect/intentions " + oldIntention},
+	{Request: "GET /v1/connect/intentions/match?by=destination&name=in-web", Shows: "$intention",
+		Read: &Read{Streams: true, RPC: "Intention.Match", Reply: OtherForm,
+			Costly: "connect/intentions/match?by=source&name=web",
+			Growth: "connect/intentions/match?by=destination&name=web connect/intentions/match?by=source&name=front"}},
+	{Request: "GET /v1/connect/intentions/check?source=in-db&destination=in-web", Shows: "true",
+		Read: &Read{Streams: true, RPC: "Intention.Check", Costly: "connect/intentions/check?source=web&destination=service0",
+			Growth: "connect/intentions/check?source=front&destination=web"}},
+	{Request: "PUT " + exactIntention + ` {"Action":"deny"}`},
+	{Request: "GET " + exactIntention, Shows: "deny",
+		Read: &Read{Streams: true, RPC: "Intention.Get", Reply: "Intentions.0",
+			Costly: "connect/intentions/exact?source=web&destination=service0",
+			Growth: "connect/intentions/exact?source=front&destination=web"}},
+	{Request: "DELETE " + exactIntention},
+	{Request: "DELETE " + exactIntention}, // which finds nothing to delete
+	{Request: "GET /v1/connect/intentions/$intention", Shows: "in-db",
+		Read: &Read{Streams: true, RPC: "Intention.Get", Arg: "IntentionID", Reply: "Intentions.0", Costly: same,
+			Growth: same}},
+	{Request: `PUT /v1/connect/intentions/$intention {"SourceName":"in-db","DestinationName":"in-web","Action":"deny"}`},
+	{Request: "DELETE /v1/connect/intentions/$intention"},
+	{Request: "GET /v1/discovery-chain/in-web", Shows: "in-web",
+		Read: &Read{Streams: true, RPC: "DiscoveryChain.Get", Arg: "Name", Costly: "discovery-chain/web",
+			Growth: "discovery-chain/web"}},
+	{Request: `POST /v1/discovery-chain/in-web {"OverrideProtocol":"http"}`, Shows: "in-web"},
+}
+
+// datacenterCalls go on to another datacenter, where the same permissions count.
+var datacenterCalls = []Call{
+	{Request: "PUT /v1/kv/in-far?dc=dc2 a"},
+	{Request: "GET /v1/kv/in-?keys&separator=/&dc=dc2", Only: "key:list", Shows: "in-far"},
+	{Request: "PUT /v1/event/fire/in-far?dc=dc2"},
+	{Request: "GET /v1/operator/usage?global", Shows: "dc2"},
+	{Request: "GET /v1/internal/federation-state/dc2", Shows: "dc2"},
+	{Request: "GET /v1/snapshot?dc=dc2"},
+	{Request: "GET /v1/query/in-far/execute", Shows: "in-node", At: "secondary",
+		Before: `POST /v1/query {"Name":"in-far","Service":{"Service":"in-web","Failover":{"Datacenters":["dc1"]}}}`},
+	{Request: `PUT /v1/acl/policy {"Name":"far"}`, At: "secondary"},
+	{Request: "PUT /v1/config " + otherGateway, Only: "mesh:write", At: "secondary"},
+	{Request: "PUT /v1/config?cas=1 " + otherGateway, Only: "mesh:write", At: "secondary"},
+	{Request: "PUT " + exactIntention + ` {"Action":"deny"}`, At: "secondary"},
+	{Request: "DELETE " + exactIntention, At: "secondary"},
+	{Request: "GET /v1/agent/connect/ca/leaf/in-far", Shows: "CERTIFICATE", At: "secondary", Awaits: true},
+	{Request: "PUT /v1/snapshot?dc=dc2 $response", Before: "GET /v1/snapshot?dc=dc2"},
+}
+
+var peeringCalls = []Call{
+	{Request: `POST /v1/peering/token {"PeerName":"north"}`},
+	{Request: "GET /v1/peering/partner", Shows: "ACTIVE", Awaits: true,
+		Read: &Read{Streams: true, Costly: "peering/east", Growth: "peering/east"}},
+	{Request: "GET /v1/peerings", Shows: "partner", Read: &Read{Streams: true, Costly: same, Growth: same}},
+	{Request: "GET /v1/imported-services", Shows: "far", Awaits: true, Read: &Read{Streams: true, Costly: same, Growth: same}},
+	{Request: "GET /v1/exported-services", Shows: "in-web", Read: &Read{Streams: true, Costly: same, Growth: same}},
+	{Request: "GET /v1/health/service/far?peer=partner", Shows: "far", AllNames: true, Awaits: true},
+	{Request: "GET /v1/internal/ui/services?peer=partner", Only: "node:read service:read", Shows: "far", AllNames: true},
+	{Request: "GET /v1/internal/ui/services", Shows: "far", AllNames: true},
+	{Request: "GET /v1/internal/ui/health/services", Shows: "far", AllNames: true},
+	{Request: "GET /v1/internal/ui/health/service/far?peer=partner", Shows: `"Total":1`, AllNames: true},
+	{Request: "GET /v1/internal/ui/node/n?peer=partner", Shows: "far", AllNames: true},
+	{Request: "GET /v1/internal/ui/exported-services?peer=partner", Shows: "in-web",
+		Read: &Read{Streams: true, RPC: "Internal.ExportedServicesForPeer", Reply: "Services",
+			Costly: "internal/ui/exported-services?peer=east", Growth: "internal/ui/exported-services?peer=east"}},
+	{Request: "DELETE /v1/peering/partner"},
+	{Request: `POST /v1/peering/establish {"PeerName":"again","PeeringToken":"$invitation"}`},
+}
