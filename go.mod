@@ -45,8 +45,8 @@ require (
 	golang.org/x/oauth2 v0.36.0 // the code of a browser login; go-oidc needs it anyway
 	golang.org/x/sync v0.25.0 // singleflight: equal questions to a recursor are one, and so are equal certificates
 	golang.org/x/sys v0.50.0 // the calls of Linux and Windows that package syscall lacks; gRPC needs it anyway
-	golang.org/x/term v0.45.0 // the width of a terminal; client-go needs it anyway
-	golang.org/x/text v0.41.0 // histories that editors saved as UTF-16; x/net needs it anyway
+	golang.org/x/term v0.45.0 // terminals and their width; client-go needs it anyway
+	golang.org/x/text v0.41.0 // files that editors saved as UTF-16; x/net needs it anyway
 	golang.org/x/time v0.16.0 // how many requests a second an agent sends, and a server takes or signs
 	gonum.org/v1/gonum v0.16.0 // only in cmd/sim, cmd/workbench and bench: the beta function, for confidence intervals
 	gonum.org/v1/plot v0.17.0 // only in cmd/sim, cmd/workbench and bench: axes, legends and SVG for the plots of studies

@@ -43,7 +43,7 @@ func NewAuthorizer(open bool, policies ...*Rules) *Authorizer {
 	return a
 }
 
-// AsInConcord6 returns an Authorizer that decides as the servers of concord.6 do, which may apply the same log.
+// AsInConcord6 returns an Authorizer that decides as servers did for log entries below format level 61.
 func (a *Authorizer) AsInConcord6() *Authorizer {
 	earlier := *a
 	earlier.caseless = caselessConcord6

@@ -15,7 +15,7 @@ import (
 type aclStart struct {
 	RaftIndex
 	// Initial are the fingerprints of the initial management tokens that the cluster has had. Leaders do not propose
-	// them again. No command may depend on them, because servers of earlier releases do not keep them.
+	// them again. No command may depend on them, because old states lack them.
 	Initial []string
 }
 

@@ -19,23 +19,16 @@ import (
 // cluster is how a cluster treats the command of a client.
 type cluster struct {
 	format uint8
-	tries  bool // the leader runs a Trial where NeedsOwners says so
 }
 
 var (
 	finished  = cluster{format: level.Newest}
-	upgrading = cluster{format: level.Concord5, tries: true}
 	oldLeader = cluster{format: level.Concord5}
 )
 
 // send gives a state the command of a client with these rights.
 func (c cluster) send(t require.TestingT, m *machine, index uint64, rights *Rights, cmd Command) Result {
 	guarded, known := &Guarded{Command: cmd}, &CommandCache{rights: map[Client]*Rights{{}: rights}}
-	if c.tries && NeedsOwners(cmd) {
-		if refused := guarded.refuse(&applier{reader: reader{view: m.store}, format: level.Newest, known: known}); refused != nil {
-			return *refused
-		}
-	}
 	b := m.store.NewBatch()
 	result, _, err := ApplyAt(c.format, b, index, Origin{}, guarded, known)
 	require.NoError(t, err)
@@ -123,7 +116,7 @@ func (s survey) String() string {
 // after with a model of their owners (acl_owner_model_test.go). With -v the test prints its counts.
 func TestAWriteNeedsThePermissionOfEveryRow(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]cluster{"finished": finished, "upgrading": upgrading} {
+	for name, c := range map[string]cluster{"finished": finished} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			checkIDs := carelessCheckIDs
@@ -189,7 +182,7 @@ func TestOwnersOfChecks(t *testing.T) {
 		"a token for both owners":         {web + ", service:write db", register("of-db", "web"), ""},
 		"an ID that only looks foreign":   {web, register("ſerfHealth", "web"), foreign},
 	} {
-		for _, cluster := range []cluster{finished, upgrading} {
+		for _, cluster := range []cluster{finished} {
 			s := newScript(t)
 			s.do(withService("n", "web"))
 			s.do(withService("n", "db"))

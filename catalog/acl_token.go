@@ -317,7 +317,7 @@ type TokensQuery struct {
 	Expiring    bool // those that expire
 	Expanded    bool // with what they grant
 	Used        bool // with LastUsedTime, whose changes wake no watcher
-	Global      bool // those that are not local. Earlier releases list all.
+	Global      bool // those that are not local
 }
 
 func (q *TokensQuery) Fields(c *field.Coder) {

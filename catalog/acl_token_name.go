@@ -2,8 +2,7 @@ package catalog
 
 import "strings"
 
-// A login stores no name in its token. Earlier releases cannot read tokens with names, and clients must log in during
-// an upgrade, too. So the name follows from the description.
+// A login stores no name in its token. The name follows from the description.
 
 // LoginDescription describes the tokens of auth methods without a TokenNameFormat.
 const LoginDescription = "token created via login"

@@ -1,8 +1,6 @@
 package catalog
 
 import (
-	"slices"
-
 	"concord/acl"
 	"concord/catalog/level"
 )
@@ -24,19 +22,4 @@ func (t *Trial) run(r *reader) Answer {
 	}
 	r.fail(a.err)
 	return Answer{Value: refused}
-}
-
-// NeedsOwners tells whether apply asks for fewer permissions for a command below the format level SinceOwners. The leader
-// must then run a Trial of the command.
-func NeedsOwners(cmd Command) bool {
-	switch c := cmd.(type) {
-	case *Register:
-		return len(c.checks()) > 0
-	case *TxnWrite:
-		return slices.ContainsFunc(c.Ops, func(op TxnOp) bool { return op.Check != nil })
-	case *WriteConfigEntry, *DeleteConfigEntry, *Undo, *CreateSession, *DestroySession, *WriteQuery, *DeleteQuery,
-		*UpdateCoordinates, *EndKeys:
-		return true
-	}
-	return false
 }

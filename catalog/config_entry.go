@@ -402,7 +402,7 @@ type ConfigEntriesQuery struct {
 	One        bool
 	// IndexOfData keeps the client's permissions out of the index, for a caller that does not use the filtered list.
 	IndexOfData bool
-	// Destinations asks only for the service-defaults that have a Destination. Servers of earlier releases return all.
+	// Destinations asks only for the service-defaults that have a Destination.
 	Destinations bool
 }
 

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -12,7 +13,6 @@ import (
 	"pgregory.net/rapid"
 
 	"concord/catalog/internal/some"
-	"concord/internal/textfile"
 	"concord/swim/coordinate"
 )
 
@@ -34,7 +34,7 @@ func TestEveryKindHasANumber(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	for _, file := range files {
-		source, err := textfile.Read(file)
+		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, m := range method.FindAllSubmatch(source, -1) {
 			found[string(m[2])] = append(found[string(m[2])], string(m[1]))
@@ -129,7 +129,7 @@ func TestEveryTableIsTakenOver(t *testing.T) {
 			listed++
 		}
 	}
-	keys, err := textfile.Read("core_keys.go")
+	keys, err := os.ReadFile("core_keys.go")
 	require.NoError(t, err)
 	require.Len(t, regexp.MustCompile(`\ttable\w+ +byte = `).FindAll(keys, -1), listed,
 		"a table of core_keys.go is not in the list")

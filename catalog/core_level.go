@@ -19,14 +19,6 @@ func QueryLevel(q Query) uint8 {
 		return max(needs, QueryLevel(q.Query))
 	case *PeerQuery:
 		return max(needs, QueryLevel(q.Query))
-	case *KVListQuery:
-		if q.From != "" { // the whole list would stand in for its next page
-			return level.Concord2
-		}
-	case *PastQuery:
-		if q.From != "" { // the same
-			return level.Concord4
-		}
 	}
 	return needs
 }

@@ -47,9 +47,7 @@ func TestQueryLevels(t *testing.T) {
 		&VirtualRangesQuery{}:                                 level.Concord2,
 		&InitialTokensQuery{}:                                 level.Concord3,
 		&KVListQuery{View: "v"}:                               level.Concord1,
-		&KVListQuery{View: "v", From: "k"}:                    level.Concord2,
 		&PastQuery{View: "v"}:                                 level.Concord3,
-		&PastQuery{View: "v", From: "k"}:                      level.Concord4,
 		&NearQuery{Query: &NodesQuery{}}:                      level.Concord1,
 		&NearQuery{Query: &PeerQuery{Query: &RoutingQuery{}}}: level.Concord3,
 	} {
@@ -59,8 +57,8 @@ func TestQueryLevels(t *testing.T) {
 		v := reflect.ValueOf(q).Elem()
 		for i := range v.NumField() {
 			if v.Field(i).Type() == reflect.TypeFor[Query]() {
-				v.Field(i).Set(reflect.ValueOf(&PastQuery{From: "k"}))
-				require.EqualValues(t, level.Concord4, QueryLevel(q), "QueryLevel must look into a %T", q)
+				v.Field(i).Set(reflect.ValueOf(&PastQuery{}))
+				require.EqualValues(t, level.Concord3, QueryLevel(q), "QueryLevel must look into a %T", q)
 			}
 		}
 	}

@@ -55,7 +55,7 @@ type Answer struct {
 	Next string
 	// Epoch is that of the state that was read. Run leaves it to the server.
 	Epoch Epoch
-	// Digest is a hash of all records that the query is about, if it asks for one; empty from earlier releases.
+	// Digest is a hash of all records that the query is about, if it asks for one.
 	Digest string
 	// Ends is when the client's token expires, so that nobody may give it the answer later; zero: never.
 	Ends time.Time

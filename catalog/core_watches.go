@@ -20,7 +20,7 @@ type TopicKind uint8
 const (
 	TopicNodes         TopicKind = iota + 1 // all nodes
 	TopicNode                               // one node, by name or ID, with its services
-	TopicServices                           // the list of service names and tags; only earlier releases wait on it
+	TopicServices                           // the list of service names and tags; stored states have it, but no query waits on it
 	TopicService                            // instances of one service, with their nodes
 	TopicChecks                             // all checks; with a Name, those in that state
 	TopicKV                                 // a key, or a prefix

@@ -5,7 +5,7 @@ import "concord/internal/field"
 // Epoch names the history that the indexes of a state belong to. Within one epoch, a record that has changed since an
 // index has a greater ModifyIndex. Across epochs that does not hold, so a copy of the state must be compared anew.
 type Epoch struct {
-	// Cluster differs for a cluster that was rebuilt or recovered; 0: unknown, as in answers of earlier releases.
+	// Cluster differs for a cluster that was rebuilt or recovered; 0: unknown.
 	Cluster uint64
 	// Restore is the index of the cluster's last restore; 0: there was none.
 	Restore uint64

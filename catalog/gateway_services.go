@@ -7,7 +7,6 @@ import (
 
 	"concord/acl"
 	"concord/catalog/entry"
-	"concord/catalog/level"
 	"concord/internal/field"
 )
 
@@ -83,40 +82,10 @@ func (q *GatewayServicesQuery) run(r *reader) Answer {
 			list = append(list, r.servicesOfGateway(e, "")...)
 		}
 	}
-	r.spellForEarlierAgents(list)
 	slices.SortFunc(list, func(a, b *GatewayService) int {
 		return cmp.Or(strings.Compare(a.Service.Name, b.Service.Name), a.Port-b.Port)
 	})
 	return r.answer(q, list)
-}
-
-// spellForEarlierAgents puts the registered services of a terminating gateway's wildcard in lower case while a node runs
-// concord.5 or earlier. The gateway's certificate has that name, and the Envoys of those agents accept only the spelling
-// of their upstream, which had to be in lower case. Later ones accept both.
-func (r *reader) spellForEarlierAgents(list []*GatewayService) {
-	list = slices.DeleteFunc(slices.Clone(list), func(g *GatewayService) bool {
-		name := g.Service.Name
-		return g.GatewayKind != KindTerminatingGateway || !g.FromWildcard || name == strings.ToLower(name) ||
-			!r.exists(key(tableServices, fold(name)))
-	})
-	if len(list) == 0 || !r.hasNodeBefore("concord.6") {
-		return
-	}
-	for _, g := range list {
-		g.Service.Name = strings.ToLower(g.Service.Name)
-	}
-}
-
-// hasNodeBefore tells whether the agent of a node has registered it with an earlier release than the named one.
-func (r *reader) hasNodeBefore(release string) (found bool) {
-	r.scan(key(tableNodes), func(_, record []byte) bool {
-		if n := read[Node](r, record); n != nil {
-			_, own, _ := strings.Cut(n.Meta["consul-version"], "+")
-			found = level.Before(own, release)
-		}
-		return !found
-	})
-	return found
 }
 
 // servicesOfGateway are the services that a gateway leads to, or only the one of that name.

@@ -75,36 +75,6 @@ func TestGatewaysLead(t *testing.T) {
 	require.Equal(t, index, m.run(t, watched).Index)
 }
 
-func TestAWildcardKeepsLowerCaseForEarlierAgents(t *testing.T) {
-	t.Parallel()
-	m, q := newMachine(), &GatewayServicesQuery{Gateway: "exit"}
-	for i, c := range []Command{withService("n", "Billing"),
-		written("service-defaults", "Far", `"Destination":{"Addresses":["far.example"],"Port":443}`),
-		written("terminating-gateway", "exit", `"Services":[{"Name":"*"},{"Name":"Named"}]`), withService("n", "Named")} {
-		result, _ := m.apply(t, uint64(10+i), c)
-		require.Empty(t, result.Err)
-	}
-	for i, step := range []struct {
-		version string
-		want    []string
-	}{
-		{"1.22.0+concord.5", []string{"Far", "Named", "billing"}},
-		{"1.22.0+concord.6", []string{"Billing", "Far", "Named"}},
-		{"1.22.0+concord.4", []string{"Far", "Named", "billing"}},
-		{"1.22.0", []string{"Billing", "Far", "Named"}},
-	} {
-		result, _ := m.apply(t, uint64(20+i), &Register{Node: "client", Address: "10.0.0.9",
-			NodeMeta: map[string]string{"consul-version": step.version}})
-		require.Empty(t, result.Err)
-		var got []string
-		for _, g := range m.run(t, q).Value.([]*GatewayService) {
-			got = append(got, g.Service.Name)
-		}
-		require.Equal(t, step.want, got, step.version)
-		require.EqualValues(t, 20+i, m.run(t, q).Index, "a waiting gateway learns of it")
-	}
-}
-
 func TestWildcardsYieldTheRegisteredSpelling(t *testing.T) {
 	t.Parallel()
 	m := newMachine()

@@ -27,8 +27,7 @@ type Origin struct {
 	Limited bool
 	// Rows spare a revert the scan of the history, and change nothing else (history_locate.go).
 	Rows string
-	// Checks records a deleted service or node with its checks. A server of concord.3 would skip the field and store
-	// other rows, so the leader sets it only once the log has an entry that needs SinceUndo.
+	// Checks records a deleted service or node with its checks. Old log entries lack it.
 	Checks bool
 	// Definitions are those of a deregistered service's checks, from AcceptDefinitions. They need Checks.
 	Definitions string

@@ -25,7 +25,7 @@ type HistoryQuery struct {
 	Limit int
 	// Deletions selects only those. Of keys, it has the writes of clients that did nothing else to keys.
 	Deletions bool
-	// Diff asks for NewValue and Registration, and Authors for Author. Servers of concord.3 ignore both.
+	// Diff asks for NewValue and Registration, and Authors for Author.
 	Diff, Authors bool
 	viewer
 }

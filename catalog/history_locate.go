@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// A revert needs the first and the last row of each of its keys, its first deletion, and its first deletion by the end of a
-// session. Finding them takes a scan of the keys' budget, during which no other command is applied. So the leader's
-// rehearsal scans, and the log entry names the rows (Origin.Rows).
-// They only save time: a server of an earlier release scans, and gets the same versions.
+// A revert needs the first and the last row of each of its keys, its first deletion, and its first deletion by the end
+// of a session. Finding them takes a scan of the keys' budget, during which no other command is applied. So the
+// leader's rehearsal scans, and the log entry names the rows (Origin.Rows). They only save time: without them a server
+// scans, and gets the same versions.
 //
 // Origin.Rows has varints: the index after which the rehearsal has scanned, the one up to which it has, and the queue,
 // the distance from the first index and the place of each row.

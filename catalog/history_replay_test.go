@@ -3,6 +3,7 @@ package catalog
 import (
 	"crypto/sha256"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +12,6 @@ import (
 
 	"concord/catalog/level"
 	"concord/internal/prng"
-	"concord/internal/textfile"
 	"concord/store"
 )
 
@@ -114,7 +114,7 @@ func TestCommandsLeaveTheStateThatConcord3Does(t *testing.T) {
 		add(0, LastKey)
 		fmt.Fprintf(&digests, "%x\n", sum.Sum(nil)[:12])
 	}
-	want, err := textfile.Read("testdata/states-of-concord.3.txt")
+	want, err := os.ReadFile("testdata/states-of-concord.3.txt")
 	require.NoError(t, err)
 	require.Equal(t, string(want), digests.String())
 }

@@ -75,7 +75,7 @@ func BringsCode(c Command) bool {
 }
 
 // permitCode is the result of a command that brings code into proxies without the permission; nil: it may. The leader
-// asks before the command gets into the log, because servers of earlier releases apply it without asking.
+// asks before the command gets into the log, because old entries were applied without asking.
 func (a *applier) permitCode(c Command) *Result {
 	var err error
 	switch c := c.(type) {

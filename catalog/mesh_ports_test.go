@@ -38,7 +38,6 @@ func TestPortsOfProxiesAreValidated(t *testing.T) {
 		s := sidecarWith(c)
 		require.NoError(t, s.Faults(false))
 		require.EqualValues(t, sincePorts, Needs(&Instance{NodeService: *s}), "earlier servers would ignore the names")
-		require.Zero(t, Needs(&Instance{NodeService: *s.WithoutNamedPorts()}))
 	}
 	lookalike := sidecarWith(ProxyConfig{Config: map[string]any{"DestinationPort": "a"}})
 	require.Zero(t, Needs(&Instance{NodeService: *lookalike}), "earlier servers may have it already")

@@ -111,8 +111,8 @@ func (r *reader) listNodes(q *NodesQuery) []*Node {
 type NodeServicesQuery struct {
 	Node   string
 	Merged bool // as in a ServiceNodesQuery
-	// Instance is the ID of the only service that is wanted. The client needs service:read on it instead of node:read, and
-	// gets only the name of the node. Servers of earlier releases ignore it, so pick the result with NodeServices.Instance.
+	// Instance is the ID of the only service that is wanted. The client needs service:read on it instead of node:read,
+	// and gets only the name of the node. Pick the result with NodeServices.Instance.
 	Instance string
 }
 

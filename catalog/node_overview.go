@@ -27,7 +27,7 @@ type OverviewQuery struct {
 	// another permission.
 	Bare bool
 
-	// The other fields ask for some instances, with their nodes. Servers of earlier releases return everything.
+	// The other fields ask for some instances, with their nodes.
 
 	// Services asks for the instances of these services and for their proxies, with the checks that concern them.
 	Services []string

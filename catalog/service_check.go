@@ -151,7 +151,7 @@ func (r *reader) serviceChecks(service string) []*HealthCheck {
 type StateChecksQuery struct {
 	State    string
 	NodeMeta map[string]string
-	// OfNodes leaves out the checks of services, which are most, without reading them. Earlier releases return them too.
+	// OfNodes leaves out the checks of services, which are most, without reading them.
 	OfNodes bool
 }
 

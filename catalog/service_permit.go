@@ -95,8 +95,8 @@ func (a *applier) permitStoredCheck(by *Rights, node, id string) error {
 // recognise a check that has moved by this text, so it must not change.
 func ForeignCheck(id string) string { return "Permission denied: the check ID '" + id + "' belongs to" }
 
-// checksNamed returns the check of a node with an ID, and the check that the ID only looks like: servers of concord.6
-// end the sessions of "serfHealth" when the check "ſerfHealth" fails.
+// checksNamed returns the check of a node with an ID, and the check that the ID only looks like: entries below
+// SinceOwners end the sessions of "serfHealth" when the check "ſerfHealth" fails.
 func (r *reader) checksNamed(node, id string) (named []*HealthCheck) {
 	for _, part := range slices.Compact([]string{fold(id), fold(strings.ToUpper(id))}) {
 		if check, _ := r.check(node, part); check != nil && (part == fold(id) || strings.EqualFold(check.CheckID, id)) {

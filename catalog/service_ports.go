@@ -112,11 +112,3 @@ func (s *NodeService) completePorts() {
 
 // NamesPorts tells whether servers must know named ports to have the service.
 func (s *NodeService) NamesPorts() bool { return s.Ports != nil || s.Proxy.namesPorts() }
-
-// WithoutNamedPorts returns the service as earlier releases can have it.
-func (s *NodeService) WithoutNamedPorts() *NodeService {
-	plain := *s
-	plain.completePorts()
-	plain.Ports, plain.Proxy = nil, s.Proxy.withoutPorts()
-	return &plain
-}

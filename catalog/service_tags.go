@@ -24,7 +24,7 @@ func (q *ServicesQuery) topics() []Topic {
 func (*ServicesQuery) effort() Effort { return Kept }
 
 // redact cannot tell which nodes matched, so a client that selects by their metadata must see them all. Agents ask an
-// InstancesQuery for that, except those of earlier releases.
+// InstancesQuery for that.
 func (q *ServicesQuery) redact(s *redactor, value any) any {
 	if len(q.NodeMeta) > 0 {
 		s.denied = s.NeedAll(acl.Node, acl.Read)
@@ -49,7 +49,7 @@ func (q *ServicesQuery) run(r *reader) Answer { return r.answer(q, r.listService
 type InstancesQuery struct {
 	NodeMeta map[string]string
 	// Mesh asks only which services are in the mesh, and ignores NodeMeta. The answer has one instance of each, with
-	// nothing but its kind, name and destination. Servers of earlier releases return all instances.
+	// nothing but its kind, name and destination.
 	Mesh bool
 	// ByNode repeats these instances for each of their nodes, so that they can be redacted. AsSeenBy sets it.
 	ByNode bool

@@ -19,15 +19,13 @@ type SnapshotQuery struct {
 	Cursor []byte
 	// ACLs leaves out all but the tables that other datacenters copy.
 	ACLs bool
-	// Level is the format level of the reader's release. Releases before concord.4 tell none, so the server that
-	// receives their query sets it. 0: the reader is the server itself.
+	// Level is the format level of the reader's release. Servers of concord.7 need it.
 	Level uint8
 	// Keep says that the last page is not the end of the reading: the reader may go back, and sends ReleaseSnapshot.
 	Keep bool
 }
 
-// ReleaseSnapshot returns the query that closes a snapshot. It asks for the empty page behind all tables, which is a
-// last page to the releases that close a snapshot with its last page.
+// ReleaseSnapshot returns the query that closes a snapshot. It asks for the empty page behind all tables.
 func ReleaseSnapshot(id string) *SnapshotQuery {
 	return &SnapshotQuery{ID: id, Cursor: []byte{LastKey}, Level: level.Newest}
 }
@@ -67,11 +65,11 @@ func (*SnapshotQuery) run(r *reader) Answer {
 type SnapshotPage struct {
 	// Index is that of the last command in the snapshot, so no record has a greater one. Term is its Raft term.
 	Index, Term uint64
-	// Records are encoded with AppendRecord, in order of their keys, except for carriers (ForReader).
+	// Records are encoded with AppendRecord, in order of their keys.
 	Records []byte
 	// Next is the beginning of the next page; empty: this is the last one.
 	Next []byte
-	// Kept confirms SnapshotQuery.Keep, which releases before concord.5 ignore.
+	// Kept confirms SnapshotQuery.Keep. Agents of concord.7 need it.
 	Kept bool
 }
 

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -13,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/entry"
-	"concord/internal/textfile"
 )
 
 // portables has one record of each type that archives have.
@@ -51,7 +51,7 @@ func TestEveryRecordAndFieldHasARuleForOlderReaders(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		fmt.Fprintf(&got, "%s:%s\n", name, fields[name])
 	}
-	want, err := textfile.Read(archivedFile)
+	want, err := os.ReadFile(archivedFile)
 	require.NoError(t, err)
 	require.Equal(t, string(want), got.String(), rulesForOlder)
 }
@@ -62,7 +62,7 @@ func restorable(t *testing.T) (names []string) {
 	require.NoError(t, err)
 	method := regexp.MustCompile(`(?m)^func \(\w+ \*(\w+)\) restore\(\w+ \*applier\)`)
 	for _, file := range files {
-		source, err := textfile.Read(file)
+		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, match := range method.FindAllSubmatch(source, -1) {
 			names = append(names, string(match[1]))

@@ -86,8 +86,8 @@ func (a *applier) permitWithoutInstance(op *TxnOp, ops []TxnOp) error {
 	}
 	switch {
 	case op.Verb == TxnDelete || op.Verb == TxnDeleteCAS:
-		// A deletion stores no owner. But the check may be created between a Trial and its apply by the rules of
-		// concord.6, so a client that could own no check is refused even while there is none.
+		// A deletion stores no owner. A client that could own no check is refused even while there is none, as in
+		// stored entries.
 		if a.by.Allows(acl.Node, acl.Write, node) {
 			return nil
 		}

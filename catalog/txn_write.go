@@ -29,7 +29,7 @@ func (c *TxnWrite) apply(a *applier) Result {
 func (a *applier) txnOp(op *TxnOp) (results []TxnResult, refusal string) {
 	switch {
 	case op.ReadOnly():
-		// Hidden keys count towards maxTxnRead here, because servers of earlier releases must reach the same outcome.
+		// Hidden keys count towards maxTxnRead here, because an old entry must keep its outcome.
 		return a.txnRead(op, new(keyScanner))
 	case op.KV != nil:
 		return a.txnKVWrite(op)

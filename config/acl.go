@@ -3,10 +3,11 @@ package config
 import (
 	"encoding/json"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
+
+	"concord/internal/usertext"
 
 	"concord/daemon"
 	"concord/internal/version"
@@ -93,7 +94,7 @@ func (b *builder) acl() {
 // outdated warns of tokens in the configuration that have no effect, since operators gave the running agent others.
 func (b *builder) outdated(file string) {
 	var kept map[string]string
-	text, err := os.ReadFile(file)
+	text, err := usertext.ReadFile(file)
 	if err != nil || json.Unmarshal(text, &kept) != nil {
 		return // the agent says so when it starts
 	}

@@ -35,8 +35,6 @@ type Runtime struct {
 	files   fingerprints // from before anything had read them
 	sources []source
 	written map[string]any // by key, without what secure and auto_config add
-	// fallbacks are the keys that are read as before concord.6, each with the problem that it would have otherwise.
-	fallbacks map[string]error
 }
 
 // ErrHelp is returned by Load when the arguments ask for help.
@@ -115,13 +113,9 @@ const writeAValue = "write the value that you want, or remove the key"
 // These phrases mark the warnings that are Grave.
 const (
 	notOnThisHost   = "With these files, an agent would not start on this host"
-	valueStays      = "an earlier file's value stays (before concord.4, a null unset it): " + writeAValue
-	emptyKeepsValue = "its other value stays (before concord.6, an empty string unset it): " + writeAValue
-	keepsSpelling   = "keeps its spelling (before concord.6, 010 became 8, and 1.10 became 1.1): write the string " +
-		"that you want in quotes"
-	readAsBefore = "is erased or replaced as before concord.6, because the agent would not start otherwise. Correct this"
-	isMerged     = "is merged with its other values (before concord.6, one replaced the other): write a list in " +
-		"brackets and a map in braces, and remove the values that you do not want"
+	valueStays      = "an earlier file's value stays: " + writeAValue
+	emptyKeepsValue = "its other value stays: " + writeAValue
+	keepsSpelling   = "keeps its spelling: write the string that you want in quotes"
 	unlikeConsul    = ", unlike in Consul"
 	openToEverybody = "lets every user connect"
 )
@@ -129,8 +123,8 @@ const (
 // Grave tells whether a warning is one that nobody may miss: the agent would not start here, or it would use another
 // value, such as a token, than a file seems to say.
 func Grave(warning string) bool {
-	return slices.ContainsFunc([]string{notOnThisHost, valueStays, emptyKeepsValue, keepsSpelling, readAsBefore,
-		isMerged, unlikeConsul, openToEverybody}, func(phrase string) bool { return strings.Contains(warning, phrase) })
+	return slices.ContainsFunc([]string{notOnThisHost, valueStays, emptyKeepsValue, keepsSpelling, unlikeConsul,
+		openToEverybody}, func(phrase string) bool { return strings.Contains(warning, phrase) })
 }
 
 func hasConsulsLog(dataDir string) bool {
@@ -197,9 +191,10 @@ func (b *builder) merge(sources []source, warnings []string, problems Problems) 
 		merged.values = merge(merged.values, s.values)
 		warnings = slices.Concat(warnings, s.warnings, s.emptyStrings(merged.values))
 	}
-	b.sources = sources
-	b.written, b.warnings = b.startable(merged)
-	b.warnings = append(warnings, b.warnings...)
+	if b.written, problems = merged.read(); len(problems) > 0 {
+		return Runtime{}, warnings, problems
+	}
+	b.sources, b.warnings = sources, warnings
 	b.build()
 	b.warnings = slices.Concat(b.warnings, b.switchesLeftOff(), b.verifiedGRPC(), b.flagsOverHCL())
 	return b.out, b.warnings, b.problems().orNil()

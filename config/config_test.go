@@ -451,7 +451,7 @@ func TestDefinitionsInDoubt(t *testing.T) {
 			"check": {"name": "c", "ttl": "1s"}}`: {1, []string{
 			`check ID "c" is defined twice in FILE: only the last definition is used. Give each a unique id`}},
 		"{\n\"service\": {\"name\": \"a\", \"tags\": [\"caf\xe9\"]}}": {1, []string{
-			"FILE: line 2: this is not UTF-8, so some letters are lost: save the file as UTF-8"}},
+			"FILE: line 2: this is not text in UTF-8: save the file as UTF-8"}},
 		`{"service": {"name": "a", "address": "::"}}`: {1, []string{`service "a" uses the address of its node, because ` +
 			`:: is not a reachable address (FILE)`}},
 		`{"server": true, "service": {"name": "consul"}}`: {0, []string{`service "consul" is skipped: Invalid service: ID ` +

@@ -23,8 +23,8 @@ func (b *builder) federationKeys() []key {
 	}
 }
 
-// federation checks the keys. Most obstacles leave them without effect, and do not stop the agent: earlier releases
-// took them, and their servers reached each other directly.
+// federation checks the keys. Most obstacles leave them without effect, and do not stop the agent: its servers then
+// reach each other directly.
 func (b *builder) federation() {
 	p := &b.out.Agent
 	f := &p.Federation

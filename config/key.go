@@ -174,8 +174,7 @@ func (k key) unlisted(v any) any {
 	return v
 }
 
-// convert reads a value of another type, if its meaning is clear: "8500" for a number, or one text for a list of it. An
-// earlier release took them.
+// convert reads a value of another type, if its meaning is clear: "8500" for a number, or one text for a list of it.
 func (k key) convert(v any) (any, error) {
 	to := k.written()
 	clear := func(from, to reflect.Type, v any) (any, error) {

@@ -41,11 +41,7 @@ func (s *source) interpret(section string, values, spelled map[string]any) map[s
 			if k.successor != "" {
 				s.deprecated = append(s.deprecated, path)
 			}
-			shaped := k.shaped(v)
-			if _, blocks := v.([]map[string]any); !blocks && reflect.TypeOf(shaped) != reflect.TypeOf(v) {
-				s.reshaped = append(s.reshaped, path)
-			}
-			out[name] = s.spell(k, shaped, k.shaped(spelled[name]))
+			out[name] = s.spell(k, k.shaped(v), k.shaped(spelled[name]))
 		}
 	}
 	return out

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/stretchr/testify/require"
 )
@@ -84,7 +85,7 @@ func TestWhatStandsForAListOrMapIsMerged(t *testing.T) {
 		for _, texts := range ways {
 			got, warnings := loadTexts(t, texts...)
 			require.Equal(t, whole.written, got.written, texts)
-			require.Contains(t, fmt.Sprint(warnings), isMerged, texts)
+			require.Empty(t, warnings, texts)
 		}
 	}
 }
@@ -115,28 +116,6 @@ func TestNumberKeepsItsSpelling(t *testing.T) {
 	require.Contains(t, fmt.Sprint(warnings), openToEverybody)
 }
 
-func TestFilesOfTheLastReleaseStillStart(t *testing.T) {
-	t.Parallel()
-	for name, texts := range map[string][]string{
-		"bootstrap_expect":     {`bootstrap_expect = 3`, `bootstrap_expect = ""`},
-		"retry_interval":       {`retry_interval = "soon"`, `retry_interval = ""`},
-		"tls.defaults.ca_file": {`tls { defaults { ca_file = "missing.pem" } }`, `tls = ""`},
-		"unix_sockets.user":    {`addresses { http = "unix:///a" }  unix_sockets { user = "no such" }`, `unix_sockets = ""`},
-		"audit.enabled": {`audit { enabled = true  sink "a" { type = "file", path = "missing/a" } }`,
-			`audit { enabled = "" }`},
-		"ports.http":        {`ports { http = "many" }  ports { http = "" }`},
-		"unix_sockets.mode": {`addresses { http = "unix:///a" }  unix_sockets { mode = 660.0 }`},
-		"http_config.allow_write_http_from": {`http_config { allow_write_http_from = "x" }`,
-			`http_config { allow_write_http_from = [] }`},
-	} {
-		rt, warnings := loadTexts(t, append(texts, `acl { enabled = true }`, `acl = ""`)...)
-		require.True(t, rt.Agent.Node.ACL.Enabled, "%s must not take other keys with it", name)
-		require.Equal(t, 30*time.Second, rt.Agent.LAN.RetryInterval)
-		require.Contains(t, warnings[len(warnings)-1], readAsBefore)
-		require.Contains(t, warnings[len(warnings)-1], name)
-	}
-}
-
 func TestSettingsThatConsulReadsDifferently(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -161,12 +140,28 @@ func TestSettingsThatConsulReadsDifferently(t *testing.T) {
 	}
 }
 
-func TestMistakeAtAReloadErasesNothing(t *testing.T) {
+// If the empty string erased the block, the agent would start without TLS.
+func TestEmptyStringHidesNoMistake(t *testing.T) {
 	t.Parallel()
-	running, _ := loadTexts(t, `service { name = "a" }`, `services = ""`)
-	present, _ := loadTexts(t, `service { name = "a" }`, `service { name = "b", prot = 1 }`, `services = ""`)
-	_, err := running.Reloaded(present)
-	require.ErrorContains(t, err, "prot")
-	_, err = present.Reloaded(present)
-	require.NoError(t, err, "the files that an agent has started with")
+	host := []string{"-config-file", file(t, "host.hcl", anyHost)}
+	_, _, err := Load(append(host, "-hcl", `retry_interval = "soon"`, "-hcl", `retry_interval = ""`))
+	require.ErrorContains(t, err, "retry_interval")
+
+	rt, warnings := loadTexts(t, `tls { defaults { ca_file = "missing.pem" } }`, `tls = ""`)
+	require.Contains(t, fmt.Sprint(rt.Agent.TLS), "missing.pem")
+	require.Contains(t, fmt.Sprint(warnings), emptyKeepsValue)
+}
+
+func TestAConfigurationLoadsInAnyEncodingThatAnEditorChose(t *testing.T) {
+	t.Parallel()
+	const text = `node_meta { city = "Köln" }`
+	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().String(text)
+	require.NoError(t, err)
+	for content, warns := range map[string]bool{"\ufeff" + text: false, "\xff\xfe" + wide: false, wide: true,
+		text + "\x00": true, "{\"node_meta\": {\"city\": \"Köln\"}} // M\xfcller": true} {
+		rt, warnings, err := Load([]string{"-config-file", file(t, "host.hcl", anyHost), "-config-file", file(t, "c.hcl", content)})
+		require.NoError(t, err, "%q", content)
+		require.Equal(t, "Köln", rt.Agent.Node.Meta["city"])
+		require.Equal(t, warns, strings.Contains(fmt.Sprint(warnings), "save the file as UTF-8"), "%q", content)
+	}
 }

@@ -14,7 +14,6 @@ func TestMappedNetworks(t *testing.T) {
 	require.Equal(t, "[127.0.0.0/25 ::/80]", fmt.Sprint(r.Agent.Node.AllowedLAN))
 }
 
-// Releases up to concord.2 looked in all namespaces.
 func TestKubernetesWithoutANamespace(t *testing.T) {
 	t.Parallel()
 	for line, count := range map[string]int{"provider=k8s": 1, "provider=k8s namespace=default": 0,

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -9,7 +8,7 @@ import (
 
 // otherKeys are keys of Consul that Concord does not serve. When Concord begins to serve one, it moves to its topic.
 func (b *builder) otherKeys() []key {
-	return slices.Concat(successors(), b.pointlessKeys(), inventedKeys(), enterpriseKeys(), moreACLKeys(),
+	return slices.Concat(successors(), b.pointlessKeys(), boltKeys(), enterpriseKeys(), moreACLKeys(),
 		tlsOtherKeys(), meshKeys(),
 		uiKeys(),
 		laterKeys())
@@ -108,15 +107,9 @@ func (b *builder) pointlessKeys() []key {
 	)
 }
 
-// inventedKeys are keys that no release of Consul has. An earlier release took them for Consul's, and warned that it
-// did not serve them yet.
-func inventedKeys() (out []key) {
-	for name := range strings.FieldsSeq(`bind_addr_rpc limits.http_max_conns_per_client_tls pid_file_mode raft_boltdb
-		static_runtime_source verify_server_hostname_wan view_config`) {
-		why := fmt.Sprintf("%q has no effect and should be removed", name)
-		out = append(out, group(deprecated, why, other(name, any(nil), ""))...)
-	}
-	return out
+// boltKeys are for a store of Consul that Concord does not have.
+func boltKeys() []key {
+	return group(deprecated, `"raft_boltdb" has no effect and should be removed`, other("raft_boltdb", any(nil), ""))
 }
 
 func enterpriseKeys() []key {

@@ -13,11 +13,6 @@ import (
 
 // Reloaded is what an agent that was started with r takes over from its present configuration.
 func (r Runtime) Reloaded(present Runtime) (daemon.Reloaded, error) {
-	for _, name := range slices.Sorted(maps.Keys(present.fallbacks)) {
-		if r.fallbacks[name] == nil { // Otherwise one mistake would erase all that the key has in force.
-			return daemon.Reloaded{}, present.fallbacks[name]
-		}
-	}
 	restart := needRestart(r, present)
 	if len(restart) > 0 {
 		// Reloadable settings depend on others, such as TLS on the datacenter. So build them again, with those in force.

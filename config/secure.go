@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
+
+	"concord/internal/usertext"
 
 	"concord/daemon"
 	"concord/daemon/admission"
@@ -146,7 +147,7 @@ func (b *builder) readJoinSecret() (s admission.Secret, err error) {
 	case text == "" && file == "":
 		return s, errNoJoinSecret
 	case text == "":
-		raw, err := os.ReadFile(file)
+		raw, err := usertext.ReadFile(file)
 		if err != nil {
 			return s, fmt.Errorf("join_secret_file: %w", err)
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"concord/internal/usertext"
 
 	"concord/catalog/entry/entrytext"
 )
@@ -28,7 +31,6 @@ type source struct {
 	uninterpreted map[string]any
 	// empty are the keys with an empty string that stands for no value, and deprecated those that have a successor.
 	empty, deprecated []string
-	reshaped          []string // the keys of lists and maps that were written as something else
 	warnings          []string
 }
 
@@ -67,6 +69,16 @@ func find(values map[string]any, path string) any {
 	return v
 }
 
+// decodeFile returns the text of a configuration file. Another encoding is only worth a warning, because the agent of a
+// host must start again. That includes UTF-16 without a mark, and zeros behind the text.
+func decodeFile(file []byte) (_ string, doubt error) {
+	text, doubt := usertext.Decode(file)
+	if doubt != nil && len(file) > 1 && file[0] != 0 && file[1] == 0 {
+		text, _ = usertext.Decode(append([]byte("\xff\xfe"), file...))
+	}
+	return strings.TrimRight(string(text), "\x00"), doubt
+}
+
 // parse reads a file's text. format is "json" or "hcl"; if it is empty, the file's name decides.
 func parse(name string, text []byte, format string) (source, error) {
 	if format == "" {
@@ -81,7 +93,7 @@ func parse(name string, text []byte, format string) (source, error) {
 		}
 	}
 	s := source{name: name}
-	s.text, s.doubt = entrytext.Decode(text)
+	s.text, s.doubt = decodeFile(text)
 	values := map[string]any{}
 	var err error
 	if format == "json" && strings.TrimSpace(s.text) != "" {
@@ -94,7 +106,7 @@ func parse(name string, text []byte, format string) (source, error) {
 		spelled, err = parseSpelled(s.text)
 	}
 	if err != nil {
-		return source{}, fmt.Errorf("failed to parse %s: %w", name, err)
+		return source{}, fmt.Errorf("failed to parse %s: %w", name, cmp.Or(s.doubt, err))
 	}
 	s.setValues(values, spelled)
 	return s, nil

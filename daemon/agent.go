@@ -54,7 +54,6 @@ type Agent struct {
 	tasks   *localTasks
 	events  *events
 	limits  *limits
-	keys    keySharing
 	tally   *tally.Table // nil at a client agent
 	uses    *tokenUses   // nil there, too, and without ACLs
 	report  *telemetry.Reporter
@@ -137,8 +136,8 @@ func Start(cfg Config) (*Agent, error) {
 			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.Pool)
 	}
 	for _, step := range []func() error{a.makeRoom, a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
-		a.checkAbsence, a.openDisk, a.checkLostACLs, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,
-		a.openNode, a.followKeys, a.followRepair, a.startInitial, a.openMesh, a.openReports,
+		a.checkMembers, a.checkAbsence, a.openDisk, a.checkLostACLs, a.openInitial, a.forgetForeign, a.openSockets,
+		a.listenGRPC, a.openNode, a.followKeys, a.followRepair, a.startInitial, a.openMesh, a.openReports,
 		a.openAPIs, a.startVerifier,
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {

@@ -2,13 +2,11 @@ package daemon
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
 	"concord/acl"
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/mesh/authority"
 	"concord/mesh/peering"
 	"concord/node"
@@ -36,7 +34,7 @@ func (a *Agent) openAuthority() error {
 			Domains: []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}, Provider: c.Provider, Settings: c.Settings,
 			Leads:   func() bool { return a.runner.Leads() },
 			Token:   asker{a, func(t *Tokens) string { return t.Replication }}.fingerprint,
-			Follows: a.followsPrimary, Checked: a.noteCATrouble, Mixed: a.hasServerBeforeConcord7,
+			Follows: a.followsPrimary, Checked: a.noteCATrouble,
 			Changed: a.trustAuthority, Datacenters: a.knownDatacenters, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	if a.keeper != nil && a.cfg.HTTP.Peering {
@@ -53,15 +51,6 @@ func (a *Agent) noteCATrouble(t wire.CATrouble) {
 	if last := a.caTrouble.Swap(&t); last == nil || *last != t {
 		_ = a.runner.Call(a.ctx, func(n *node.Node) { n.SetCATrouble(t) }) // it fails only when the agent stops
 	}
-}
-
-// hasServerBeforeConcord7 is authority.Config.Mixed. A server whose release is unknown does not count, because a wrong
-// yes can crash a running Consul.
-func (a *Agent) hasServerBeforeConcord7(ctx context.Context) bool {
-	resp := a.Do(ctx, &wire.Request{Trusted: true, Procedure: &wire.UpgradeStatusHere{}})
-	return resp.Code == wire.OK && slices.ContainsFunc(resp.Reply.Upgrade.Servers, func(s wire.ServerLevel) bool {
-		return s.Level != 0 && s.Level < level.Concord7
-	})
 }
 
 func (a *Agent) stateIsOld() bool {

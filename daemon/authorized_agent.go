@@ -370,3 +370,6 @@ func (c *authorizedAgent) Change(ctx context.Context, f endpoint.AgentChange) er
 	}
 	return err
 }
+
+// AnonymousToken implements call.KeySharer.
+func (c *authorizedAgent) AnonymousToken() string { return c.agent.fingerprintOf("") }

@@ -52,7 +52,7 @@ func TestAgentAsksForPermissions(t *testing.T) {
 	require.NoError(t, a.As(management).FireEvent(within(t), event))
 	free := map[string]bool{"Token": true, "PermissionsKey": true, "Version": true,
 		"ServicesChanged": true, "MembersChanged": true, "Roots": true,
-		"Accessor": true, "Rights": true, "From": true, "KeyOwners": true, // the client's own
+		"Accessor": true, "Rights": true, "From": true, "AnonymousToken": true, // the client's own
 		"Clients":     true, // the servers of its datacenter ask
 		"OnlyPassing": true, // every DNS answer shows it
 		"Votes":       true, // a readiness probe has no token

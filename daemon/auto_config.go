@@ -8,10 +8,11 @@ import (
 	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"concord/internal/usertext"
 
 	"github.com/google/uuid"
 
@@ -37,7 +38,7 @@ func (i *Introduction) token() (string, error) {
 	if i.Token != "" {
 		return i.Token, nil
 	}
-	text, err := os.ReadFile(i.TokenFile)
+	text, err := usertext.ReadFile(i.TokenFile)
 	return strings.TrimSpace(string(text)), err
 }
 

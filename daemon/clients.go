@@ -97,8 +97,6 @@ func (c *authorizedAgent) Clients(ctx context.Context, datacenter string, window
 // countsPatience is how long a server may take to tell its counts.
 const countsPatience = 3 * time.Second
 
-const olderServer = "it runs an earlier release, which does not count clients"
-
 // collectClients asks all servers of this datacenter. It fails only if those that respond refuse the token.
 func (a *Agent) collectClients(ctx context.Context, token string, window time.Duration) *wire.Response {
 	var servers []node.KnownServer
@@ -132,12 +130,8 @@ func mergeClients(servers []node.KnownServer, responses []*wire.Response) *wire.
 			load, counted = resp.Reply.Loads[0], true
 		case resp.Code == wire.Denied:
 			load.Error, denial = resp.Err, resp
-		case resp.Code == wire.Refused: // such a server passes the request to the leader, which refuses it, too
-			load.Error = olderServer
-		case resp.Code == wire.Busy || !servers[i].Live:
+		case resp.Code == wire.Refused || resp.Code == wire.Busy || !servers[i].Live || resp.From != "":
 			load.Error = resp.Err
-		case resp.From != "":
-			load.Error = "it has no leader, and may run an earlier release: " + resp.Err
 		}
 		load.Name = servers[i].Name
 		reply.Loads, reasons = append(reply.Loads, load), append(reasons, string(servers[i].Addr)+": "+load.Error)

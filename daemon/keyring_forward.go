@@ -78,7 +78,7 @@ func (a *Agent) askConsent(ctx context.Context, token string, op gossip.KeyOp) (
 		}
 		all = append(all, c)
 	}
-	if len(all) > 0 && a.isLocal(ctx, token) { // a datacenter that is away, or of an earlier release, has not refused it
+	if len(all) > 0 && a.isLocal(ctx, token) { // a datacenter that is away has not refused it
 		return nil, catalog.Deny("Permission denied: key operations apply to all datacenters, and this token is local: " +
 			"use a global token, or list with local-only")
 	}

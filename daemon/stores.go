@@ -31,12 +31,6 @@ func (a *Agent) openData() error {
 			return err
 		}
 	}
-	a.cfg.Node.FormerLevel, err = a.data.FormerLevel()
-	if errors.Is(err, datadir.ErrFormerUnknown) {
-		a.log.Warn("server: assuming an upgrade from concord.2, which matters only until it is finished", "error", err)
-	} else if err != nil {
-		return err
-	}
 	if err := a.openStores(config == nil); err != nil || config == nil {
 		return err
 	}

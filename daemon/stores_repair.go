@@ -69,23 +69,18 @@ func (a *Agent) noteDamage(why error) {
 }
 
 // emptyIfAsked clears the way for the leader's state, once the stores are closed. It deletes the old state if the disk
-// has room for only one, and sets the log aside if only an empty server can get one.
+// has room for only one.
 func (a *Agent) emptyIfAsked() error {
-	if errors.Is(a.Err(), node.ErrDropState) {
-		a.log.Warn("agent: this server is deleting its old state, and restarting with its Raft log", "reason", a.Err())
-		return a.data.DropState(a.cfg.Volume)
-	}
-	if !errors.Is(a.Err(), node.ErrStartEmpty) {
+	if !errors.Is(a.Err(), node.ErrDropState) {
 		return nil
 	}
-	a.log.Warn("agent: moving the Raft log aside too, and restarting", "reason", a.Err())
-	_, err := a.data.SetAside()
-	return err
+	a.log.Warn("agent: this server is deleting its old state, and restarting with its Raft log", "reason", a.Err())
+	return a.data.DropState(a.cfg.Volume)
 }
 
 // Reopens tells, once Done is closed, that the agent has ended only to change its stores. The caller closes it, and
 // starts its Successor.
 func (a *Agent) Reopens() bool {
-	asked := errors.Is(a.Err(), node.ErrStartEmpty) || errors.Is(a.Err(), node.ErrDropState)
+	asked := errors.Is(a.Err(), node.ErrDropState)
 	return !a.leaving.Load() && !a.failed.Load() && (a.reopens.Load() || asked)
 }

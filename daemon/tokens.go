@@ -7,10 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"concord/internal/usertext"
 
 	"concord/catalog"
 	"concord/internal/durable"
@@ -140,7 +141,7 @@ func readTokens(path string) (kept map[string]string, _ error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := usertext.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, &kept)
 	}

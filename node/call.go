@@ -65,7 +65,6 @@ func (s *server) proceed(c *call) {
 	switch {
 	case s.n.forOtherDatacenter(c.Req):
 		s.routeAbroad(c)
-	case s.refusesRestore(c):
 	case !s.sendHome(c):
 		s.n.calls.Route(c)
 	}
@@ -124,7 +123,6 @@ func (n *Node) onPeerRequest(e *transport.Envelope) {
 		req.Agent = e.Sender.Node
 	}
 	n.origins.attribute(n.now, &req, e)
-	n.completeSnapshotQuery(&req)
 	if req.Read != nil && n.server != nil && !n.forOtherDatacenter(&req) {
 		n.server.started.checkCopy(n.now, req.Read)
 	}

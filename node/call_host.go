@@ -63,9 +63,6 @@ func (h callHost) Received(req *wire.Request, resp *wire.Response) {
 		h.n.local.ServerUp(h.n.now)
 	}
 	h.n.identity.reportLoss()
-	if lostOnTheWay(req, resp) {
-		resp.Code, resp.Reason = wire.Refused, wire.ReasonUnreadable
-	}
 }
 
 func (h callHost) TooOld(req *wire.Request, server transport.Addr) *wire.Response {
@@ -108,7 +105,7 @@ func (h callHost) Peers() (peers []transport.Addr) {
 		add(v.ID)
 	}
 	for _, v := range h.n.servers() {
-		if v.State.IsLive() && (v.Cluster != "" || v.Early) {
+		if v.State.IsLive() && v.Cluster != "" {
 			add(raft.ID(v.ID))
 		}
 	}
@@ -140,4 +137,3 @@ func (h callHost) CanServe(req *wire.Request) bool {
 
 func (h callHost) Serve(c *call)       { h.n.server.serve(c) }
 func (h callHost) Replay(c *call) bool { return h.n.server.takesRepeated(c) }
-func (h callHost) Screen(c *call) bool { return h.n.server.proposals.screens(c) }

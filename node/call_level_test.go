@@ -90,7 +90,7 @@ func (h *host) askPromptly(req *wire.Request) *wire.Response {
 
 func TestNoServerGetsWhatItCannotRead(t *testing.T) {
 	t.Parallel()
-	c := newClusterOf(t, 3, 1, ofRelease(level.Concord2))
+	c := newClusterOf(t, 3, 1, ofRelease(former))
 	c.intercept = func(_, to *host, e transport.Envelope) bool {
 		if e.Class == transport.RPC && e.Payload[0] == rpcRequest {
 			req, err := wire.DecodeRequest(e.Payload[1:])
@@ -99,33 +99,14 @@ func TestNoServerGetsWhatItCannotRead(t *testing.T) {
 		}
 		return false
 	}
-	agent, routing := c.hosts[3], watching(&catalog.PeerQuery{Query: &catalog.RoutingQuery{}})
-	here := &wire.Request{Procedure: &wire.UpgradeStatusHere{}}
-	refusedFor(t, agent.askPromptly(here), "runs an earlier release", "upgrade all servers first")
-
-	newer := c.aFollower()
+	agent, newer := c.hosts[3], c.aFollower()
+	refusedFor(t, agent.askPromptly(&wire.Request{Command: newFormat()}), "runs an earlier release")
 	newer.runs(level.Newest)
-	old := "the server " + c.boss().cfg.Name + " runs an earlier release"
-	agent.routes.local.Prefer(c.boss().cfg.RPCAddr)
-	require.EqualValues(t, level.Newest, agent.askPromptly(here).Reply.Upgrade.Newest)
 	for _, h := range []*host{agent, newer} {
-		for _, req := range []*wire.Request{routing, {Procedure: &wire.UpgradeStatus{}}, {Procedure: &wire.FinishUpgrade{}},
-			{Command: wire.AppendCommand(nil, requestLimit(t))}} {
-			refusedFor(t, h.askPromptly(req), old, "upgrade all servers first")
-		}
-		for _, req := range []*wire.Request{reading(&catalog.HistoryQuery{}), watching(&catalog.HistoryQuery{})} {
-			resp := h.askPromptly(req)
-			require.Equal(t, wire.ReasonNoHistory, resp.Why())
-			require.Equal(t, "History is off: "+old+": upgrade all servers first", resp.Err)
-		}
+		refusedFor(t, h.askPromptly(&wire.Request{Command: newFormat()}),
+			"the server "+c.boss().cfg.Name+" runs an earlier release", "upgrade all servers first")
 		require.Equal(t, wire.OK, h.put("k").Code)
 	}
-
-	for _, h := range c.hosts[:3] {
-		h.runs(level.Newest)
-	}
-	require.Equal(t, wire.OK, agent.ask(&wire.Request{Procedure: &wire.UpgradeStatus{}}).Code)
-	require.Equal(t, wire.OK, agent.ask(reading(&catalog.RoutingQuery{})).Code)
 }
 
 // withLevels lets gossip show servers with some levels: in another datacenter to a server, and else in its own.
@@ -147,25 +128,16 @@ func withLevels(t *testing.T, server bool, levels ...uint8) (n *Node, w *world, 
 
 func TestTheFirstHopByGossip(t *testing.T) {
 	t.Parallel()
-	const two, three, four = level.Concord2, level.Concord3, level.Concord4
-	routing, keys := watching(&catalog.RoutingQuery{}), &wire.Request{Procedure: &wire.ListAllKeys{}}
 	for name, test := range map[string]struct {
-		req    *wire.Request
 		levels []uint8
 		to     transport.Addr // empty: it is refused
 	}{
-		"one server can read it":         {routing, []uint8{two, two, four}, "10.2.0.2:8300"},
-		"none can":                       {routing, []uint8{two, two}, ""},
-		"a release that passes it on":    {routing, []uint8{three}, "10.2.0.0:8300"},
-		"perhaps to one that drops it":   {routing, []uint8{three, two}, ""},
-		"no release drops a procedure":   {keys, []uint8{two, three}, "10.2.0.1:8300"},
-		"a command that none can decode": {&wire.Request{Command: wire.AppendCommand(nil, requestLimit(t))}, []uint8{two}, ""},
+		"one server can read it": {[]uint8{former, former, level.Newest}, "10.2.0.2:8300"},
+		"none can":               {[]uint8{former, former}, ""},
 	} {
 		for _, server := range []bool{false, true} {
 			n, w, datacenter := withLevels(t, server, test.levels...)
-			req := *test.req
-			req.Datacenter = datacenter
-			n.OnRequest(1, &req)
+			n.OnRequest(1, &wire.Request{Command: newFormat(), Datacenter: datacenter})
 			if test.to == "" {
 				require.Empty(t, w.sent, name)
 				refusedFor(t, w.lastAnswer(), "upgrade all servers first")
@@ -175,70 +147,29 @@ func TestTheFirstHopByGossip(t *testing.T) {
 			require.Equal(t, test.to, w.sent[0].To, name)
 		}
 	}
-	n, w, _ := withLevels(t, false, two)
-	n.OnRequest(1, &wire.Request{Command: wire.AppendCommand(nil, requestLimit(t)), Datacenter: "dc2"})
+	n, w, _ := withLevels(t, false, former)
+	n.OnRequest(1, &wire.Request{Command: newFormat(), Datacenter: "dc2"})
 	require.Len(t, w.sent, 1, "a server passes a command on to another datacenter without reading it")
 }
 
 // Gossip still shows the release that the servers had before a rollback.
 func TestAServerThatIsOlderThanItsTag(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		req      *wire.Request
-		response *wire.Response // nil: it drops the request
-	}{
-		"query": {watching(&catalog.RoutingQuery{}), nil},
-		"procedure": {&wire.Request{Procedure: &wire.UpgradeStatusHere{}},
-			refused("unknown operator request: the servers run an older version")},
-		"relayed procedure": {&wire.Request{Procedure: &wire.UpgradeStatus{}}, &wire.Response{Reply: &wire.Reply{}}},
-		"command": {&wire.Request{Command: wire.AppendCommand(nil, requestLimit(t))},
-			refused("wire: malformed message: fields of unknown kind 51")},
-	} {
-		for _, server := range []bool{false, true} {
-			n, w, datacenter := withLevels(t, server, level.Newest, level.Newest)
-			req := *test.req
-			req.Datacenter = datacenter
-			n.OnRequest(1, &req)
-			var asked []transport.Addr
-			for seen := 0; len(w.answers) == 0; seen++ {
-				for seen == len(w.sent) {
-					w.now = max(w.now, n.NextDeadline())
-					require.Less(t, w.now, time.Second, name)
-					n.OnTick()
-				}
-				if _, probe := w.request(seen).Procedure.(*wire.WhoAreYou); probe {
-					w.respond(n, w.sent[seen], &wire.Response{Reply: &wire.Reply{}})
-				} else if asked = append(asked, w.sent[seen].To); test.response != nil {
-					w.respond(n, w.sent[seen], new(*test.response))
-				}
+	for _, server := range []bool{false, true} {
+		n, w, datacenter := withLevels(t, server, level.Newest, level.Newest)
+		n.OnRequest(1, &wire.Request{Command: newFormat(), Datacenter: datacenter})
+		var asked []transport.Addr
+		for seen := 0; len(w.answers) == 0; seen++ {
+			if _, probe := w.request(seen).Procedure.(*wire.WhoAreYou); probe {
+				w.respond(n, w.sent[seen], &wire.Response{Reply: &wire.Reply{}})
+				continue
 			}
-			slices.Sort(asked)
-			require.Equal(t, []transport.Addr{"10.2.0.0:8300", "10.2.0.1:8300"}, asked, name)
-			refusedFor(t, w.lastAnswer(), "runs an earlier release", "upgrade all servers first")
+			asked = append(asked, w.sent[seen].To)
+			w.respond(n, w.sent[seen], n.cannotRead("fields of an unknown kind"))
 		}
-	}
-}
-
-func TestABlockingQueryStaysWithAServerThatCanReadIt(t *testing.T) {
-	t.Parallel()
-	for _, reply := range []*wire.Reply{{Level: level.Newest}, {Cluster: "named by concord.3"}} {
-		n, w, _ := withLevels(t, false, level.Newest)
-		n.OnRequest(1, watching(&catalog.RoutingQuery{}))
-		n.OnRequest(2, watching(&catalog.NodesQuery{}))
-		for seen := 2; w.now < time.Minute; n.OnTick() {
-			for ; seen < len(w.sent); seen++ {
-				w.respond(n, w.sent[seen], &wire.Response{Reply: reply})
-			}
-			w.now = min(max(w.now, n.NextDeadline()), time.Minute)
-		}
-		require.Empty(t, w.answers)
-		others := 0
-		for i := range w.sent {
-			if req := w.request(i); !standsForReads(&req) {
-				others++
-			}
-		}
-		require.Equal(t, 3, others, "only the newer query checks the release, and only once")
+		slices.Sort(asked)
+		require.Equal(t, []transport.Addr{"10.2.0.0:8300", "10.2.0.1:8300"}, asked)
+		refusedFor(t, w.lastAnswer(), "runs an earlier release", "upgrade all servers first")
 	}
 }
 

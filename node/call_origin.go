@@ -19,8 +19,8 @@ type origins struct {
 	listed time.Duration
 }
 
-// attribute settles the origin of another node's request. A certificate outranks what the sender claims. A sender of
-// an earlier release claims nothing, and stands for its clients.
+// attribute settles the origin of another node's request. A certificate outranks what the sender claims. A sender that
+// claims nothing stands for its clients.
 func (src *origins) attribute(now time.Duration, req *wire.Request, e *transport.Envelope) {
 	o := &req.Origin
 	o.Opaque = o.Agent == ""

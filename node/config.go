@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -126,8 +127,9 @@ type Config struct {
 	HistoryByDefault bool
 	// Level is the format level that this server claims; 0: that of this release. The simulator sets a lower one.
 	Level uint8
-	// FormerLevel is that of the release which this server was upgraded from (SavedFormer); 0: none.
-	FormerLevel uint8
+	// OldestLevel is the lowest format level of other agents, and of the data that this server leads with; 0:
+	// level.Required. Tests set a lower one.
+	OldestLevel uint8
 	// SinceFormerStart is how long ago this server last started from its data directory; 0: unknown.
 	SinceFormerStart time.Duration
 	// TrailingLogs is how many entries stay behind a compaction, for followers that are a little late. Of large
@@ -151,9 +153,7 @@ func (c Config) WithDefaults() Config {
 	def(&c.RequestTimeout, 10*time.Second)
 	def(&c.LeaveTimeout, 5*time.Second)
 	def(&c.ACL.GuestTTL, 30*time.Second)
-	if c.Level == 0 {
-		c.Level = level.Newest
-	}
+	c.Level, c.OldestLevel = cmp.Or(c.Level, level.Newest), cmp.Or(c.OldestLevel, level.Required)
 	if c.MaxRequests == 0 {
 		c.MaxRequests = 65536
 	}

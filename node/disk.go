@@ -124,10 +124,6 @@ func ReadFrom(m *machine.Machine, t *ReadTask) {
 		t.Response.Code, t.Response.Err = wire.Denied, err.Error()
 		return
 	}
-	if errors.Is(err, catalog.ErrOldReader) {
-		t.Response.Code, t.Response.Reason, t.Response.Err = wire.Refused, wire.ReasonNeedsUpgrade, err.Error()
-		return
-	}
 	if errors.Is(err, machine.ErrListGone) {
 		t.Response.Code, t.Response.Err = wire.Refused, err.Error()
 		return

@@ -55,7 +55,7 @@ func (s *server) diskFacts() *disks.Facts {
 		Writing: len(s.log.Pending) > 0, Stateless: s.repair.IsStateless(), Disk: s.space.Disk(),
 		Refusing: s.space.IsRefusing(), RunningOut: s.space.IsRunningOut(s.committedBytes),
 		Shortfall: s.space.Shortfall(), LogMemory: int64(s.raft.LogMemory()),
-		Leader: disks.Leader{ID: s.leader, Level: s.levelOf(s.leader), HasAddress: s.leaderAddr() != "",
+		Leader: disks.Leader{ID: s.leader, HasAddress: s.leaderAddr() != "",
 			Heard: s.hasLeader(), Stuck: s.reportedTrouble(leader).IsStuck(),
 			NeedsThis: slices.Contains(leader.condition.Needs, string(cfg.Raft.ID))},
 		Settings: disks.Settings{TrailingLogs: cfg.TrailingLogs, ElectionTimeout: cfg.Raft.ElectionTimeout,

@@ -9,11 +9,8 @@ import (
 	"concord/raft"
 )
 
-// A server stops with one of these errors to have its driver change the data directory, and start it again.
-var (
-	ErrStartEmpty = disks.ErrStartEmpty
-	ErrDropState  = disks.ErrDropState
-)
+// ErrDropState stops a server to have its driver delete the state, and start it again.
+var ErrDropState = disks.ErrDropState
 
 // reportDamagedLog logs at the start that the log has lost its end, or may have.
 func (n *Node) reportDamagedLog(disk *Disk) {

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/store"
 	"concord/store/memstore"
@@ -118,25 +117,6 @@ func TestDamagedServersGoOnIfNoneIsWhole(t *testing.T) {
 	}
 }
 
-func TestDamagedServerSendsReadsToAnEarlierLeader(t *testing.T) {
-	t.Parallel()
-	c, leader, damaged, other := withShortLogs(t, func(cfg *Config) { cfg.Level = level.Concord4 })
-	damaged.damageState()
-	c.pass(3 * checkupInterval)
-	require.NoError(t, damaged.Ready(true))
-	for _, consistency := range []wire.Consistency{wire.Stale, wire.Consistent} {
-		req := &wire.Request{Read: &wire.Read{Query: &catalog.KVGetQuery{Key: "old"}, Consistency: consistency}}
-		require.True(t, other.server.serves(req))
-		require.False(t, damaged.server.serves(req))
-		require.NotNil(t, damaged.ask(req).Answer.Value)
-	}
-	require.False(t, damaged.server.view.Replayed, "no read passes the node")
-	leader.crash()
-	other.crash()
-	c.pass(10 * time.Second)
-	require.NotNil(t, damaged.readStaleKey("old").Answer.Value)
-}
-
 func TestServerWithoutAStatePassesOnTheOnlyCopyOfAWrite(t *testing.T) {
 	t.Parallel()
 	c, lost, stateless, behind := withShortLogs(t, func(*Config) {})
@@ -182,21 +162,6 @@ func TestServersWithoutAStateWaitForOneOfTheirCluster(t *testing.T) {
 	}
 	first.state.spare = own
 	c.awaitRepairs("old")
-}
-
-func TestServerGivesUpItsLogForAnEarlierLeaderOnlyIfTheOthersCommit(t *testing.T) {
-	t.Parallel()
-	c, leader, stateless, other := withShortLogs(t, func(cfg *Config) { cfg.Level = level.Concord4 })
-	c.intercept = isSnapshot // that release sends none
-	other.crash()
-	stateless.cfg.Level = level.Concord5
-	stateless.restartWithoutState()
-	c.pass(10 * time.Second)
-	require.NoError(t, stateless.stopped)
-	require.True(t, leader.put("new").Result.OK)
-	other.restart()
-	c.until("it stops", func() bool { return stateless.stopped != nil })
-	require.ErrorIs(t, stateless.stopped, ErrStartEmpty)
 }
 
 func TestDamagedServerFetchesNoStateWithoutRoomForIt(t *testing.T) {

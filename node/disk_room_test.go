@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/catalog/level"
 	"concord/node/disks"
 	"concord/node/machine"
 	"concord/raft"
@@ -94,17 +93,6 @@ func TestFollowerKeepsItsStateWithoutAQuorumOfWholeOnes(t *testing.T) {
 			require.NoError(t, other.stopped)
 		})
 	}
-}
-
-func TestFollowerKeepsItsStateBesideAnEarlierLeader(t *testing.T) {
-	t.Parallel()
-	c, full, _ := withFullFollower(t, func(cfg *Config) { cfg.Level = level.Concord4 })
-	full.restart()
-	c.pass(time.Minute)
-	require.Positive(t, full.state.discarded)
-	require.NoError(t, full.stopped)
-	full.state.full = false
-	c.awaitRepairs("old", "missed39")
 }
 
 func TestAQuorumOfStatesRemainsIfFollowersLackRoomAtOnce(t *testing.T) {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"concord/catalog"
 	"concord/node/disks"
 	"concord/raft"
 	"concord/wire"
@@ -36,7 +35,7 @@ func (s *server) reviewSpace() {
 	room, effects := s.space.Review(now, s.members(), h.maxBytes)
 	s.carryOut(effects)
 	s.proposals.reviewAwaitingSpace()
-	if h.on && s.dedup.ready() && s.levels.Permits(catalog.SinceHistoryLimit) {
+	if h.on && s.dedup.ready() {
 		s.carryOut(s.space.TendHistory(now, room,
 			disks.History{MaxBytes: h.maxBytes, KeyBytes: h.keyBytes,
 				Awaited: s.proposals.awaitsSpaceFor(disks.HistoryPatience)}))

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/node/disks"
 	"concord/raft"
 	"concord/wire"
@@ -162,29 +161,21 @@ func TestPermissionsComeBeforeFullDisks(t *testing.T) {
 
 func TestTheHistoryYieldsToADeletion(t *testing.T) {
 	t.Parallel()
-	for _, former := range []uint8{0, level.Concord4} {
-		c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.HistoryByDefault, cfg.Level = true, former })
-		h := c.boss()
-		for i := range 8 {
-			h.ask(setKey(fmt.Sprint("tree/", i), strings.Repeat("x", 500_000)))
-		}
-		usual := h.server.history.keyBytes
-		c.leaveRoom(1<<20, h)
-		require.Equal(t, h.server.applied+1, h.server.raft.Status().FirstIndex, "the log has no trailing entries")
-		require.Equal(t, usual, h.server.history.keyBytes)
-
-		resp := h.give(&catalog.KVWrite{Op: catalog.KVDeleteTree, Key: "tree/"})
-		if former != 0 {
-			requireDisksFull(t, resp)
-			require.Contains(t, resp.Err, "delete less at once")
-			require.Equal(t, wire.OK, h.give(&catalog.KVWrite{Op: catalog.KVDeleteTree, Key: "tree/1"}).Code)
-			continue
-		}
-		require.Equal(t, &catalog.TreeDeletion{Keys: 8}, resp.Result.Tree)
-		c.pass(disks.SpaceRetry)
-		c.leaveRoom(1<<30, h)
-		require.Equal(t, usual, h.server.history.keyBytes)
+	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.HistoryByDefault = true })
+	h := c.boss()
+	for i := range 8 {
+		h.ask(setKey(fmt.Sprint("tree/", i), strings.Repeat("x", 500_000)))
 	}
+	usual := h.server.history.keyBytes
+	c.leaveRoom(1<<20, h)
+	require.Equal(t, h.server.applied+1, h.server.raft.Status().FirstIndex, "the log has no trailing entries")
+	require.Equal(t, usual, h.server.history.keyBytes)
+
+	resp := h.give(&catalog.KVWrite{Op: catalog.KVDeleteTree, Key: "tree/"})
+	require.Equal(t, &catalog.TreeDeletion{Keys: 8}, resp.Result.Tree)
+	c.pass(disks.SpaceRetry)
+	c.leaveRoom(1<<30, h)
+	require.Equal(t, usual, h.server.history.keyBytes)
 }
 
 func TestAStuckFollowerDoesNotFillTheLeader(t *testing.T) {
@@ -209,20 +200,6 @@ func TestAServerThatWaitsForSpaceIsCalledFull(t *testing.T) {
 	require.Contains(t, c.healthOf(h).Reason, "in time", "it still has its reserve")
 	c.leaveRoom(-testReserve-wire.Margin(testDisk), h)
 	require.EqualValues(t, diskFull, c.healthOf(h).Reason)
-}
-
-func TestFullDisksNameTheUpgradeThatShrinksTheHistory(t *testing.T) {
-	t.Parallel()
-	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.HistoryByDefault, cfg.Level = true, catalog.SinceHistoryLimit-1 })
-	h := c.boss()
-	h.runs(level.Newest)
-	c.leaveRoom(noRoom, h)
-	require.Contains(t, h.put("new").Err, "upgrade finish")
-	before := h.server.history.keyBytes
-	require.Empty(t, h.finishes().Err)
-	c.leaveRoom(noRoom, h)
-	require.Less(t, h.server.history.keyBytes, before)
-	require.NotContains(t, h.put("new").Err, "upgrade finish")
 }
 
 func TestReplayUsesUpNoRoomOfTheWritesThatGoOn(t *testing.T) {

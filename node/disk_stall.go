@@ -12,9 +12,7 @@ import (
 // noteRoom keeps the follower's disk as it is without a partial snapshot, which takes ever more room during each attempt.
 func (p *checkup) noteRoom() {
 	c := &p.condition
-	// concord.6 has no LacksRoom. It reports Damaged for that, also if its state is whole.
-	lacks := c.LacksRoom || c.Damaged && c.Verification != nil && !c.Verification.StateDamaged
-	if c.Space != nil && (lacks || p.tooSmall != nil && c.Space.Free > p.tooSmall.Free) {
+	if c.Space != nil && (c.LacksRoom || p.tooSmall != nil && c.Space.Free > p.tooSmall.Free) {
 		p.tooSmall = c.Space
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"concord/raft"
-	"concord/wire"
 )
 
 // Raft decides what a server may do whose log has lost its end. This file only reports that. See "A damaged last batch"
@@ -50,13 +49,4 @@ func (s *server) lostEndBlocker() Blocker {
 func (s *server) logEnd() raft.Position {
 	term, _ := s.raft.Term(s.raft.LastIndex())
 	return raft.Position{Index: s.raft.LastIndex(), Term: term}
-}
-
-// reportedLogEnd is for servers of concord.5, which give up a lost end that no other server reports. It is nil beside a
-// leader, which will bring all commits, and while this server lacks entries that it may have had.
-func (s *server) reportedLogEnd() *wire.LogEnd {
-	if s.hasLeader() || s.raft.LastIndex() == 0 && s.bootstrap.promise == "" || s.raft.Status().CatchUpTo > 0 {
-		return nil
-	}
-	return new(wire.LogEnd(s.logEnd()))
 }

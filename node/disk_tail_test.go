@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
-	"concord/catalog/level"
 	"concord/node/machine"
 	"concord/raft"
 	"concord/store/memstore"
@@ -84,7 +83,6 @@ func TestLastBatchThatNobodyHasWaitsForTheOperator(t *testing.T) {
 	}
 	behind.restart()
 	c.requireNoLeaderFor(time.Minute)
-	require.NotNil(t, behind.server.condition().LogEnd, "servers of concord.5 ask for it")
 	c.recoverWith(holders[0], holders[1], behind)
 	c.awaitWrites()
 	require.True(t, c.boss().hasKey("a"))
@@ -118,18 +116,16 @@ func TestServerThatKnowsItsLossKeepsItsVote(t *testing.T) {
 	require.False(t, leader.said("has lost its raft log"))
 }
 
-func TestOnlyAServerBeforeConcord5IsDemotedAtTheCostOfTheQuorum(t *testing.T) {
+func TestAServerThatLostTheEndOfItsLogIsNotDemotedAtTheCostOfTheQuorum(t *testing.T) {
 	t.Parallel()
-	for release, voters := range map[uint8]int{level.Concord4: 2, level.Concord5: 3} {
-		c := newClusterOf(t, 3, 0, func(cfg *Config) { cfg.Level = release })
-		leader := c.boss()
-		damaged, down := c.besides(leader)[0], c.besides(leader)[1]
-		down.crash()
-		c.pass(time.Second)
-		leader.later(func() { leader.server.quorum.onLost(damaged.cfg.Raft.ID) })
-		c.until("the leader has decided", func() bool { return leader.said("server has lost") })
-		require.Equal(t, voters, leader.server.config.Voters())
-	}
+	c := newCluster(t, 3, 0)
+	leader := c.boss()
+	damaged, down := c.besides(leader)[0], c.besides(leader)[1]
+	down.crash()
+	c.pass(time.Second)
+	leader.later(func() { leader.server.quorum.onLost(damaged.cfg.Raft.ID) })
+	c.until("the leader has decided", func() bool { return leader.said("server has lost") })
+	require.Equal(t, 3, leader.server.config.Voters())
 }
 
 func TestFounderThatLostAllEntriesHasNoBootstrapVote(t *testing.T) {

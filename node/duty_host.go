@@ -51,7 +51,7 @@ func (h dutyHost) Leadership() (duty.Leadership, bool) {
 }
 
 func (h dutyHost) ReplicationToken() string { return h.s.n.local.Tokens().Replication }
-func (h dutyHost) KnownToAll() uint8        { return h.s.levels.Level() }
+func (h dutyHost) KnownToAll() uint8        { return h.s.levels.Stored() }
 func (h dutyHost) ForgetRefusals()          { clear(h.s.lookups.refusals) }
 
 func (h dutyHost) OtherReplicatesTokens() bool {

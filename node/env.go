@@ -93,14 +93,12 @@ const (
 	// SavedIncarnation is the gossip incarnation, a decimal number.
 	SavedIncarnation = "incarnation"
 	// SavedMember is the node's name and address in the LAN pool (swim.Former). It shows whether this data directory is
-	// a copy.
+	// a copy. A second line has the node's version (ReleaseThatSaved).
 	SavedMember = "member"
 	// SavedAddress is the JSON of a local.SavedAddress.
 	SavedAddress = "address"
 	// SavedCluster is the agent's identity.Affiliation.
 	SavedCluster = "cluster"
-	// SavedFormer names the release that a server was upgraded from (Config.FormerLevel).
-	SavedFormer = "upgraded-from"
 	// SavedPeers are the last known members, also some failed ones (swim.FormatPeers).
 	SavedPeers = "peers"
 	// SavedServers are the gossip addresses of the other servers, dead ones too, a line each. Only a server that forms

@@ -61,23 +61,6 @@ func (a *abroad) rebuild() {
 	h.Drain()
 }
 
-// earlierRelease answers reads without epochs and digests.
-type earlierRelease struct{ *host }
-
-func (h earlierRelease) Read(t ReadTask) {
-	if ReadFrom(h.machine, &t); t.Response.Answer != nil {
-		t.Response.Answer.Epoch, t.Response.Answer.Digest = catalog.Epoch{}, ""
-	}
-	switch {
-	case t.Internal != 0:
-		h.later(func() { h.OnDone(&t) })
-	case t.To.Token != 0:
-		h.Reply(t.To.Token, t.Response)
-	default:
-		h.Send(ResponseEnvelope(t.To, t.Response))
-	}
-}
-
 // version writes a text into an entry, a policy and a token of the primary datacenter.
 func (a *abroad) version(text string, create bool) {
 	a.write(&catalog.WriteConfigEntry{Entry: textEntry(text)})
@@ -123,28 +106,23 @@ func (a *abroad) equalWithin(d time.Duration) {
 	})
 }
 
-// federations runs a test with and without token replication, and with a primary of this and of an earlier release.
-func federations(t *testing.T, test func(t *testing.T, a *abroad, earlier bool)) {
+// federations runs a test with and without token replication.
+func federations(t *testing.T, test func(t *testing.T, a *abroad)) {
 	t.Parallel()
 	for _, tokens := range []bool{false, true} {
-		for _, earlier := range []bool{false, true} {
-			t.Run(fmt.Sprintf("tokens=%v,earlier=%v", tokens, earlier), func(t *testing.T) {
-				t.Parallel()
-				a := newAbroad(t, func(c *ACLConfig) { c.CopyTokens = tokens })
-				if earlier {
-					a.home.env = earlierRelease{a.home}
-				}
-				a.join()
-				a.version("first", true)
-				a.equalWithin(10 * time.Second)
-				test(t, a, earlier)
-			})
-		}
+		t.Run(fmt.Sprintf("tokens=%v", tokens), func(t *testing.T) {
+			t.Parallel()
+			a := newAbroad(t, func(c *ACLConfig) { c.CopyTokens = tokens })
+			a.join()
+			a.version("first", true)
+			a.equalWithin(10 * time.Second)
+			test(t, a)
+		})
 	}
 }
 
 func TestSecondaryFollowsRestores(t *testing.T) {
-	federations(t, func(t *testing.T, a *abroad, _ bool) {
+	federations(t, func(t *testing.T, a *abroad) {
 		primary, secondary := a.home.archive(), a.boss().archive()
 		for range 2 {
 			a.version("second", false)
@@ -162,7 +140,7 @@ func TestSecondaryFollowsRestores(t *testing.T) {
 }
 
 func TestSecondaryFollowsARebuiltPrimary(t *testing.T) {
-	federations(t, func(_ *testing.T, a *abroad, earlier bool) {
+	federations(t, func(_ *testing.T, a *abroad) {
 		for range 100 {
 			a.version("second", false)
 			a.write(&catalog.WriteConfigEntry{Entry: textEntry("third")})
@@ -170,9 +148,6 @@ func TestSecondaryFollowsARebuiltPrimary(t *testing.T) {
 		a.equalWithin(time.Second)
 		a.rebuild()
 		limit := 6 * time.Second // the longest pause after a failure
-		if earlier {
-			a.home.env, limit = earlierRelease{a.home}, limit+blindWait
-		}
 		a.version("anew", true)
 		a.equalWithin(limit)
 	})
@@ -180,11 +155,8 @@ func TestSecondaryFollowsARebuiltPrimary(t *testing.T) {
 
 // Whatever has changed a replica, the periodic comparison repairs it, and says so.
 func TestReplicasAreRepaired(t *testing.T) {
-	federations(t, func(t *testing.T, a *abroad, earlier bool) {
+	federations(t, func(t *testing.T, a *abroad) {
 		h, limit := a.boss(), checkInterval+time.Second
-		if earlier {
-			limit += compareInterval
-		}
 		records, wrong := uint64(3), catalog.ACLChanges{Policies: []catalog.Policy{textPolicy("wrong")}}
 		if h.cfg.ACL.CopyTokens {
 			records, wrong.Tokens = 4, []catalog.Token{textToken("wrong")}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"concord/catalog"
 	"concord/gossip"
 	"concord/node/clusterid"
 	"concord/node/identity"
@@ -129,15 +128,14 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 		return serverInfo{}, false
 	}
 	expect, _ := strconv.Atoi(m.Tags[tagExpect]) // absent: it does not bootstrap by number
-	told := levelOfTag(m.Tags[TagLevel])
 	return serverInfo{
 		Server: identity.Server{ID: m.Tags[tagID], Name: m.Name, State: m.State, Gossip: m.Addr,
 			Addr:    transport.Addr(netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String()),
 			Cluster: clusterid.ID(m.Tags[TagCluster]), Replaces: clusterid.ID(m.Tags[TagReplaces]),
-			Restored: m.Tags[TagRestored], Early: told < catalog.SinceWriteIDs},
-		Build: Release(m.Tags[tagBuild]), Expect: expect, level: told, alone: m.Tags[tagBootstrap] != "",
-		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS], inMemory: m.Tags[tagMemory] != "",
-		founder: m.Tags[tagMemory] == memoryFounder,
+			Restored: m.Tags[TagRestored]},
+		Build: Release(m.Tags[tagBuild]), Expect: expect, level: levelOfTag(m.Tags[TagLevel]),
+		alone: m.Tags[tagBootstrap] != "", grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS],
+		inMemory: m.Tags[tagMemory] != "", founder: m.Tags[tagMemory] == memoryFounder,
 	}, true
 }
 

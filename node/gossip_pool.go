@@ -97,7 +97,7 @@ func (p *pool) emit(out *gossip.Output) {
 	if !p.known && !p.InDoubt() && out.Stop == nil {
 		p.known = true
 		own := p.Local()
-		p.env.Save(SavedMember, []byte(swim.Former{Name: own.Name, Addr: own.Addr}.String()))
+		p.env.Save(SavedMember, savedMember(&own.Update))
 	}
 	if out.Stop != nil {
 		p.log(Error, p.component, out.Stop.Error())

@@ -64,7 +64,7 @@ func (n *Node) refuseMember(u *swim.Update) error {
 	if dc := u.Tags[tagDatacenter]; dc != n.cfg.Datacenter {
 		return fmt.Errorf("Member '%s' part of wrong datacenter '%s'", u.Name, dc)
 	}
-	return nil
+	return n.cfg.RefuseOlder(u)
 }
 
 // refuseOutside refuses members that are in none of the allowed networks.
@@ -75,13 +75,16 @@ func refuseOutside(u *swim.Update, allowed []netip.Prefix) error {
 	return fmt.Errorf("Rejected node %s (%s): its address is outside the allowed networks", u.Name, u.Addr.Addr())
 }
 
-// refuseFromWAN refuses WAN members that are not servers.
+// refuseFromWAN refuses WAN members that are not servers, or are too old.
 func (n *Node) refuseFromWAN(u *swim.Update) error {
 	if err := refuseOutside(u, n.cfg.AllowedWAN); err != nil {
 		return err
 	}
 	if u.Tags[tagRole] != roleServer || u.Name == wanName("", u.Tags[tagDatacenter]) || !strings.HasSuffix(u.Name, wanName("", u.Tags[tagDatacenter])) {
 		return fmt.Errorf("Member '%s' is not a server", u.Name)
+	}
+	if err := n.cfg.RefuseOlder(u); err != nil {
+		return err
 	}
 	return n.federation.refuse(u)
 }

@@ -130,7 +130,7 @@ func (f *affiliation) advertise() {
 	}
 }
 
-// tags adds the identity to a member's tags. Earlier releases take each member with TagCluster for a server.
+// tags adds the identity to a member's tags. Only a server with data has TagCluster.
 func (f *affiliation) tags(base map[string]string, lan bool) map[string]string {
 	t := maps.Clone(base)
 	set := func(tag, value string) {
@@ -145,7 +145,7 @@ func (f *affiliation) tags(base map[string]string, lan bool) map[string]string {
 		set(TagReplaces, string(f.Replaces))
 		restored := f.Restored
 		if restored == "" && f.Replaces.Root() != f.Pool.Root() {
-			restored = f.Replaces.Root() // client agents of concord.3 know only this tag
+			restored = f.Replaces.Root() // client agents of concord.7 take their origins from this tag
 		}
 		set(TagRestored, restored)
 	} else if lan {
@@ -160,7 +160,7 @@ func (f *affiliation) tags(base map[string]string, lan bool) map[string]string {
 	return t
 }
 
-// poolOfTags is an ID of a member's pool. Client agents of earlier releases tell none.
+// poolOfTags is an ID of a member's pool.
 func poolOfTags(tags map[string]string) clusterid.ID {
 	return clusterid.ID(cmp.Or(tags[TagCluster], tags[TagPool]))
 }
@@ -200,11 +200,8 @@ func (f *affiliation) Ask(s identity.Server) { f.ask(s, func() {}) }
 func (f *affiliation) ask(s identity.Server, done func()) {
 	f.n.askAt(s.Addr, &wire.WhoAreYou{}, identity.AskTimeout, func(resp *wire.Response) {
 		before, r := f.Cluster, resp.Reply
-		switch {
-		case resp.Code == wire.Denied && s.Early: // with TLS, such a release tells client agents nothing
-			f.OnResponse(f.n.now, s, "", false)
-		case resp.Code == wire.OK && r != nil && len(r.Servers) == 1 && r.Servers[0].ID == s.ID &&
-			len(r.Cluster) < clusterid.MaxLength:
+		if resp.Code == wire.OK && r != nil && len(r.Servers) == 1 && r.Servers[0].ID == s.ID &&
+			len(r.Cluster) < clusterid.MaxLength {
 			f.OnResponse(f.n.now, s, clusterid.ID(r.Cluster), resp.KnownLeader)
 		}
 		if f.Cluster != before {
@@ -281,8 +278,7 @@ func (n *Node) Cluster() clusterid.ID { return n.identity.Cluster }
 func (n *Node) AskForCluster(done func(known bool)) {
 	n.begin()
 	known := func() bool { return cmp.Or(n.Cluster(), n.roster.cluster) != "" }
-	// A server that has failed in gossip may still serve requests. An early one names its cluster only in gossip.
-	servers := slices.DeleteFunc(n.servers(), func(s serverInfo) bool { return s.Early })
+	servers := n.servers() // a server that has failed in gossip may still serve requests
 	if known() || len(servers) == 0 || n.calls.Len() >= n.cfg.MaxRequests {
 		done(known())
 		return

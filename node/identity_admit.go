@@ -14,7 +14,6 @@ import (
 )
 
 // Each way into an agent refuses other clusters: gossip packets, claims about members, Raft messages and requests.
-// Earlier releases name no cluster in packets, messages and requests, and pass.
 
 // OtherClusterError is why a member is refused.
 type OtherClusterError struct {
@@ -151,7 +150,8 @@ func (s *server) admitsRaft(m *raft.Message) bool {
 	if m.Cluster != "" {
 		return own.Matches(clusterid.ID(m.Cluster))
 	}
-	// An earlier release names no cluster. It may have recovered this one, or be a server that a recovery has replaced.
+	// The data of concord.0.1 names no cluster until a leader has named it. The sender may also be a server that a
+	// recovery has replaced.
 	if s.n.roster.server(string(m.From)).ID != "" {
 		return true
 	}

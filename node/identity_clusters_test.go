@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/catalog/level"
 	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
@@ -327,9 +328,10 @@ func TestRaftIgnoresOtherClusters(t *testing.T) {
 	c := newCluster(t, 1, 0)
 	h := c.hosts[0]
 	own := h.Cluster()
+	format := uint8(level.Newest)
 	raises := func(cluster string) bool {
 		_, before := h.Role()
-		m := raft.Message{Type: raft.MsgAppend, From: "x", To: h.cfg.Raft.ID, Term: before + 5, Cluster: cluster}
+		m := raft.Message{Type: raft.MsgAppend, From: "x", To: h.cfg.Raft.ID, Term: before + 5, Cluster: cluster, Level: format}
 		h.OnMessage(transport.Envelope{From: "10.9.0.1:8300", Class: transport.Raft, Payload: wire.AppendRaft(nil, &m)})
 		h.Drain()
 		_, term := h.Role()
@@ -337,10 +339,13 @@ func TestRaftIgnoresOtherClusters(t *testing.T) {
 	}
 	require.False(t, raises("other"))
 	require.True(t, raises(string(own)))
-	require.True(t, raises(""), "an earlier release")
+	require.True(t, raises(""), "a server that has not learned its cluster")
+	format = level.Required - 1
+	require.False(t, raises(string(own)), "a server of an older release")
+	format = level.Newest
 	h.identity.Cluster = own.WithName("new")
 	require.False(t, raises(string(own)))
-	require.False(t, raises(""), "a replaced server of an earlier release")
+	require.False(t, raises(""), "a replaced server")
 }
 
 // A third datacenter stays with the cluster that it knows under a name.

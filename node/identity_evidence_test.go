@@ -1,7 +1,6 @@
 package node
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"testing"
@@ -171,7 +170,7 @@ func TestServerOfThisDatacenterInTheWANOnly(t *testing.T) {
 }
 
 // The lost servers must not take the recovered server's term, with which they would depose it.
-func TestRaftIgnoresAnEarlierReleaseOfAnotherCluster(t *testing.T) {
+func TestRaftIgnoresAnUnnamedMessageOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 0)
 	h, other := c.hosts[0], c.newServer("other", nil)
@@ -179,58 +178,6 @@ func TestRaftIgnoresAnEarlierReleaseOfAnotherCluster(t *testing.T) {
 	require.True(t, h.server.admitsRaft(m))
 	require.Error(t, h.joins(other, false))
 	require.False(t, h.server.admitsRaft(m))
-}
-
-// No ID shows that the two clusters have one origin, but a voter of this one is in the other.
-func TestLostServerReportsARecoveryByAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, 0)
-	survivor, lost := c.hosts[0], c.hosts[1]
-	require.Error(t, lost.joins(c.newServer("stranger", nil), false))
-	c.pass(5 * time.Second)
-	survivor.bare = true
-	survivor.asEarlierRelease("unrelated")
-	c.pass(5 * time.Second)
-	related := map[string]bool{}
-	for _, o := range lost.OtherServers() {
-		related[o.Name] = o.Related
-	}
-	require.Equal(t, map[string]bool{"stranger": false, survivor.cfg.Name: true}, related)
-	require.True(t, lost.said("two clusters have the same origin"))
-}
-
-// asEarlierRelease makes a server gossip as one that knows no lineage, with the given cluster.
-func (h *host) asEarlierRelease(cluster string) {
-	tags := maps.Clone(h.lan.Local().Tags)
-	tags[TagLevel], tags[TagCluster] = "1", cluster
-	h.lan.SetID(0)
-	require.NoError(h.c.t, h.lan.SetTags(h.c.now, tags))
-	h.Drain()
-}
-
-// An earlier release gives a recovered cluster an unrelated name, or leaves the pending one.
-func TestClientFollowsARecoveryByAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	for _, x := range []struct{ pending, oldLives bool }{{}, {pending: true}, {oldLives: true}} {
-		c := newCluster(t, 2, 1)
-		survivor, lost, client := c.hosts[0], c.hosts[1], c.hosts[2]
-		c.pass(5 * time.Second)
-		old, next := string(client.Cluster()), "unrelated"
-		if x.pending {
-			next = "/" + old
-		}
-		if !x.oldLives {
-			lost.crash()
-		}
-		c.intercept = func(_, _ *host, e transport.Envelope) bool { return e.Class == transport.Raft }
-		survivor.bare = true // it tells its cluster only in gossip
-		survivor.asEarlierRelease(next)
-		c.pass(time.Minute)
-		if x.oldLives {
-			next = old
-		}
-		require.EqualValues(t, next, client.Cluster(), "%+v", x)
-	}
 }
 
 // A rebuilt server enters the WAN pool before it has a cluster, and so takes the place of its namesake.

@@ -18,8 +18,6 @@ func (s *server) leadership() (leadership, bool) { return leadership{s, s.term},
 
 func (l leadership) Lasts() bool { return l.leadsIn(l.term) }
 
-func (l leadership) Permits(needs uint8) bool { return l.levels.Permits(needs) }
-
 // forDuty is the same leadership for package duty.
 func (l leadership) forDuty() duty.Leadership {
 	return duty.Leadership{Server: dutyHost{l.server}, Term: l}

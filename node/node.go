@@ -109,7 +109,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	// From its first word on, so that no other cluster takes it for a new agent.
 	cfg.LAN.Swim.Tags = n.identity.tags(cfg.LAN.Swim.Tags, true)
 	cfg.WAN.Swim.Tags = n.identity.tags(cfg.WAN.Swim.Tags, false)
-	cfg.LAN.Admit, cfg.WAN.Admit = n.identity.admitPacket, n.federation.admitPacket
+	cfg.LAN.Admit, cfg.WAN.Admit = n.admitLAN, n.admitWAN
 	if n.lan, err = newLAN(cfg.LAN, env, n.log, rng, n.now); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}

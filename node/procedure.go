@@ -64,9 +64,6 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		certify[*wire.MakePeeringToken](always(acl.Peering, acl.Write)),
 		certify[*wire.EstablishPeering](always(acl.Peering, acl.Write)),
 		certify[*wire.PeerLinks](always(acl.Peering, acl.Read)),
-		handle(atAnyServer, free, func(s *server, c *call, _ *wire.FindWrite) { // so an older agent sends no write again
-			s.n.calls.Respond(c, refused("this server finds writes only by their ID"))
-		}),
 		lead(free, func(l leadership, c *call, _ *wire.UnknownProcedure) {
 			l.n.calls.Respond(c, l.n.cannotRead("unknown procedure"))
 		}),

@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/catalog/level"
-	"concord/node/forward"
 	"concord/transport"
 	"concord/wire"
 )
@@ -156,26 +154,4 @@ func TestAProcedureGoesAroundABrokenLink(t *testing.T) {
 	c.cut(c.boss(), follower)
 	c.until("it notices", follower.server.contact.cutOff)
 	require.Equal(t, wire.OK, follower.ask(changeOfCA()).Code)
-}
-
-// A follower of concord.4 would pass the deadline on unchanged, and reports only its last attempt.
-func TestAProcedureThroughAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	c := newClusterOf(t, 3, 1, func(cfg *Config) { cfg.Level = level.Concord4 })
-	var until time.Duration
-	c.intercept = func(from, to *host, e transport.Envelope) bool {
-		req := watchedIn(e)
-		if req != nil {
-			until = req.Until
-			to.Send(ResponseEnvelope(Origin{Peer: from.cfg.RPCAddr, ID: req.ID}, forward.NoLeader()))
-		}
-		return req != nil
-	}
-	resp := c.hosts[3].ask(changeOfCA())
-	require.Zero(t, until)
-	require.Equal(t, wire.Unknown, resp.Code)
-	require.NotContains(t, resp.Err, forward.NoLeader().Err)
-
-	require.Equal(t, wire.NoLeader, c.follower().ask(changeOfCA()).Code)
-	require.NotZero(t, until, "its leader keeps a deadline")
 }

@@ -12,7 +12,6 @@ import (
 
 	"concord/acl"
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/internal/tier"
 	"concord/node/local"
 	"concord/swim"
@@ -355,14 +354,12 @@ func TestStrayTokensCanBeRevoked(t *testing.T) {
 	require.Contains(t, writesAs(f.leader("dc2"), ""), "Permission denied")
 }
 
-// A secondary's auth method has the name of one in the primary. Its deletion revokes only its own tokens, unless a
-// server of concord.2 would disagree. Then the replicas come back.
+// A secondary's auth method has the name of one in the primary. Its deletion revokes only its own tokens.
 func TestDeletedAuthMethodSparesReplicas(t *testing.T) {
 	t.Parallel()
-	f := startFederation(t, func(cfg *Config) { cfg.ACL.CopyTokens, cfg.Level = true, level.Concord2 }, loginRoot)
+	f := startFederation(t, func(cfg *Config) { cfg.ACL.CopyTokens = true }, loginRoot)
 	f.pass(10 * time.Second)
 	for _, h := range f.hosts {
-		h.runs(level.Newest)
 		h.replicateWith(loginRoot)
 	}
 	login := func(dc string, i int) {
@@ -387,19 +384,9 @@ func TestDeletedAuthMethodSparesReplicas(t *testing.T) {
 	login("dc2", 2)
 	f.pass(checkInterval)
 	allHave(true, 1)
-	remove("dc2")
-	allHave(false, 2)
-	allHave(true, 1)
-	require.Equal(t, level.Concord2, f.leader("dc2").storedLevel())
-
-	refusedFor(t, way{f.in["dc2"][3], ""}.send(loginRoot, requestLimit(t)), "upgrade finish -datacenter=dc1")
-
-	finish := &wire.Request{Token: catalog.Fingerprint(loginRoot), Procedure: &wire.FinishUpgrade{}}
-	require.Equal(t, wire.OK, f.leader("dc2").ask(finish).Code)
-	login("dc2", 3)
 	entries := len(f.leader("dc2").commands)
 	remove("dc2")
-	allHave(false, 3)
+	allHave(false, 2)
 	allHave(true, 1)
 	require.Len(t, f.leader("dc2").commands, entries+1, "there is nothing to repair")
 

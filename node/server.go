@@ -178,6 +178,9 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.n.log(Warn, "raft", "dropped a malformed message", "from", string(e.From), "error", err)
 		return
 	}
+	if s.levels.refusesOlder(&m, e.From) {
+		return
+	}
 	if m.Type == raft.MsgPreVote { // also for the server that had this address, and whose data is lost
 		s.quorum.campaignAt = s.n.now
 	}
@@ -202,7 +205,7 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.carryOut(s.repair.OnAppend(s.diskFacts(), &m))
 	}
 	s.heartbeats.received(&m)
-	s.levels.received(&m)
+	s.levels.OnHeard(string(m.From), m.Level)
 	if hear := s.n.cfg.Appends; hear != nil && m.Type == raft.MsgAppendReply {
 		hear(s.n.now, m)
 	}
@@ -248,9 +251,7 @@ func (s *server) serve(c *call) {
 		s.n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
 		return
 	}
-	switch refusal := s.historyAwaits(c.Req); {
-	case refusal != nil:
-		s.n.calls.Respond(c, refusal)
+	switch {
 	case s.sendHome(c):
 	case s.leader != "" && s.initial.holds(c, s.term):
 		s.n.calls.Retry(c)

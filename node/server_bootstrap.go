@@ -224,7 +224,7 @@ func (b *bootstrap) askThroughOthers(id string) {
 			continue
 		}
 		b.ask(via, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {
-			if resp.Why() != wire.ReasonMalformedSet { // it has not promised yet, or runs an earlier release
+			if resp.Why() != wire.ReasonMalformedSet { // it has not promised yet
 				b.onPromise(id, wish.Attempt, resp)
 			}
 		})
@@ -270,12 +270,12 @@ func (b *bootstrap) expected() (set []string, why Blocker) {
 }
 
 // firstStart tells whether no member has been in a cluster, or is about to form one alone. Only then do servers
-// without a number count. Otherwise they may wait for a leader, or have lost their data. Earlier releases do not tell.
+// without a number count. Otherwise they may wait for a leader, or have lost their data.
 func (b *bootstrap) firstStart() bool {
 	n := b.s.n
 	return !slices.ContainsFunc(n.lan.Members(), func(m swim.Member) bool {
 		v, server := n.cfg.serverOf(m)
-		return poolOfTags(m.Tags) != "" || server && (v.alone || v.Expect == 0 && v.Early)
+		return poolOfTags(m.Tags) != "" || server && v.alone
 	})
 }
 

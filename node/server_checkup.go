@@ -21,7 +21,7 @@ type checkups struct {
 
 // checkup is what this server knows about another one.
 type checkup struct {
-	// What it reported last. Earlier releases report only left and hasLeader.
+	// What it reported last.
 	condition wire.Condition
 	age       time.Duration // of its state, while it heard a leader
 	fresh     time.Duration // when its state had all commits; 0: unknown
@@ -228,7 +228,7 @@ func (s *server) condition() *wire.Condition {
 	if p := s.n.identity.Primary; p.Datacenter != "" {
 		c.Primary = &p
 	}
-	c.Space, c.LogEnd = s.n.Space(), s.reportedLogEnd()
+	c.Space = s.n.Space()
 	c.PendingConfig = s.pendingConfig()
 	for _, v := range s.config.Servers {
 		p := s.checkups.peers[v.ID]

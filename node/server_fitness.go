@@ -42,7 +42,7 @@ func (s *server) reportedTrouble(p *checkup) autopilot.Trouble {
 	return s.troubleIn(&p.condition, p.age)
 }
 
-// troubleOf judges a follower. Its acknowledgements also show the stuck disk of an earlier release.
+// troubleOf judges a follower. Its acknowledgements also show a stuck disk that it does not report.
 func (s *server) troubleOf(f raft.FollowerStatus) autopilot.Trouble {
 	p := s.checkups.of(f.ID)
 	trouble := s.reportedTrouble(p)

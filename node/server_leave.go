@@ -79,7 +79,7 @@ func (s *server) stayingVoters(config raft.Configuration) (fit int, unfit []stri
 }
 
 // onlyLeaderReaches tells whether a server that does not respond to this one works all the same. If it had died when it
-// fell silent here, the leader would have reported that by now. A leader of an earlier release reports nothing.
+// fell silent here, the leader would have reported that by now.
 func (s *server) onlyLeaderReaches(id raft.ID) bool {
 	leader := s.checkups.of(s.leader)
 	return !leader.missed && leader.fresh > s.checkups.of(id).heard+forward.MaxAge+checkupInterval &&

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/raft/autopilot"
 	"concord/swim"
@@ -14,11 +13,8 @@ import (
 // A server in memory loses its log and its ID when it exits, so a quorum that needs its vote never returns. It gets no
 // vote in a cluster that stores its data. See "Servers in memory" in DESIGN.md.
 
-// stores tells whether a server is known to have a data directory. Earlier releases have no tagMemory, but with -dev
-// they all have tagBootstrap.
-func (v serverInfo) stores() bool {
-	return v.ID != "" && !v.inMemory && (v.level >= level.Concord7 || !v.alone)
-}
+// stores tells whether a server is known to have a data directory.
+func (v serverInfo) stores() bool { return v.ID != "" && !v.inMemory }
 
 // stores tells whether this server or another one is known to have a data directory.
 func (s *server) stores(id raft.ID) bool {

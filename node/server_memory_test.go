@@ -5,16 +5,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"concord/catalog/level"
 )
 
-// dev configures a server as -dev does. An earlier release does not say that it is in memory.
-func dev(release uint8) func(*Config) {
-	return func(cfg *Config) {
-		cfg.Level, cfg.InMemory = release, release >= level.Concord7
-		cfg.Expect, cfg.Bootstrap, cfg.AskFirst = 0, true, true
-	}
+// dev configures a server as -dev does.
+func dev(cfg *Config) {
+	cfg.InMemory, cfg.Expect, cfg.Bootstrap, cfg.AskFirst = true, 0, true, true
 }
 
 func (c *cluster) votes(h *host) bool {
@@ -24,21 +19,21 @@ func (c *cluster) votes(h *host) bool {
 func TestServerInMemoryIsNotPromoted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, 0)
-	inMemory := c.start(true, dev(level.Newest))
+	inMemory := c.start(true, dev)
 	c.pass(time.Minute)
 	require.Len(t, c.boss().server.config.Servers, 3)
 	require.False(t, c.votes(inMemory))
 }
 
-func TestServersInMemoryOfMixedReleasesAllVote(t *testing.T) {
+func TestServersInMemoryAllVote(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, 1, 0, func(cfg *Config) {
-		dev(level.Newest)(cfg)
-		cfg.AskFirst, cfg.FormerLevel = false, level.Concord5
+		dev(cfg)
+		cfg.AskFirst = false
 	})
 	all := []*host{c.hosts[0]}
-	for _, release := range []uint8{level.Concord5, level.Newest} {
-		h := c.start(true, dev(release))
+	for range 2 {
+		h := c.start(true, dev)
 		c.until("its vote", func() bool { return c.votes(h) })
 		c.pass(time.Minute)
 		all = append(all, h)
@@ -65,7 +60,7 @@ func TestVoterInMemoryStaysWhileAnotherIsDown(t *testing.T) {
 	failed, inMemory := followers[0], followers[1]
 	failed.crash()
 	c.pass(time.Second)
-	inMemory.cfg.InMemory = true // as if a leader of an earlier release had promoted it
+	inMemory.cfg.InMemory = true // as if it had been restarted with -dev
 	inMemory.restart()
 	c.pass(time.Minute)
 	require.Equal(t, []string{inMemory.cfg.Name}, c.boss().ServersInMemory())
@@ -78,7 +73,7 @@ func TestVoterInMemoryStaysWhileAnotherIsDown(t *testing.T) {
 func TestClusterInMemoryOutlastsAStoredServerThatLeaves(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, 1, 0, func(cfg *Config) {
-		dev(level.Newest)(cfg)
+		dev(cfg)
 		cfg.AskFirst = false
 	})
 	founder := c.hosts[0]

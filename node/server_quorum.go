@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/transport"
 )
@@ -186,9 +185,8 @@ func (q *quorum) onLost(id raft.ID) {
 	s := q.s
 	empty := q.empty[id]
 	delete(q.empty, id)
-	// A server of concord.5 knows what its damaged last batch had, but does not tell. Within the fault model, only an
-	// earlier one forgets.
-	if !empty && s.config.HasVoter(id) && s.levelOf(id) >= level.Concord5 && !q.holdsWithout(id) {
+	// A server knows what its damaged last batch had, so within the fault model it has not forgotten its votes.
+	if !empty && s.config.HasVoter(id) && !q.holdsWithout(id) {
 		s.n.log(Error, "raft", "server has lost the end of its raft log; it stays a voter, because the quorum needs it",
 			"server", s.nameOf(id), "id", string(id))
 		return

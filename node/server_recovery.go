@@ -17,8 +17,8 @@ type recruiter struct {
 	term uint64
 }
 
-// recruit marks a request for a vote if its receiver shall vote although it is empty. Raft and earlier releases ignore
-// Voter in such a message. A voter that gossip does not show as live and empty may be a survivor.
+// recruit marks a request for a vote if its receiver shall vote although it is empty. Raft ignores Voter in such a
+// message. A voter that gossip does not show as live and empty may be a survivor.
 func (s *server) recruit(m *raft.Message) {
 	if !asksForVote(m) || !clusterid.ID(m.Cluster).Pending() {
 		return

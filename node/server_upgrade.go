@@ -4,49 +4,36 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
-	"time"
 
 	"concord/catalog"
 	"concord/catalog/level"
 	"concord/node/machine"
 	"concord/node/upgrade"
 	"concord/raft"
+	"concord/transport"
 	"concord/wire"
 )
 
 // levels connects package upgrade, which decides what the cluster may write, with Raft.
 type levels struct {
 	*upgrade.Gate
-	timer // ends the wait for servers of an unknown level
-	s     *server
-	// waited tells that this wait is over, until each server is known again.
-	waited    bool
+	timer     // is never due
+	s         *server
 	finishing []*call // wait until the end of the upgrade is applied
 }
 
-// levelWait is how long a leader holds writes for the first message of a server whose level it does not know. That
-// spares them a refusal right after an election. A live server takes far less.
-const levelWait = 250 * time.Millisecond
-
 func newLevels(s *server, a *machine.Applied) *levels {
-	cfg := &s.n.cfg
-	l := &levels{s: s, timer: timer{never},
-		Gate: upgrade.New(upgrade.Config{ID: cfg.ID, Level: cfg.Level, Former: cfg.FormerLevel})}
+	l := &levels{s: s, timer: timer{never}, Gate: upgrade.New(upgrade.Config{ID: s.n.cfg.ID, Level: s.n.cfg.Level})}
 	l.OnApplied(a.Newest, &a.Levels)
 	return l
 }
 
 func (l *levels) lead(leadership) {}
+func (l *levels) tick()           {}
 
 func (l *levels) follow() {
 	l.OnStepDown()
-	l.at, l.waited = never, false
 	l.abandonFinish()
-}
-
-func (l *levels) tick() {
-	l.at, l.waited = never, true
-	l.s.n.calls.WakeSoon()
 }
 
 func (l *levels) applied(a *machine.Applied) {
@@ -62,48 +49,48 @@ func (l *levels) onConfiguration(c raft.Configuration) {
 	l.OnServers(ids)
 }
 
-// received learns the level of a message's sender. Releases before concord.4 tell none, but concord.3 names its
-// cluster. Of the two before it, only gossip tells which one it is.
-func (l *levels) received(m *raft.Message) {
-	has := m.Level
-	if has == 0 && m.Cluster != "" {
-		has = level.Concord3
+// refusesOlder tells whether a message is from a server whose release is too old, and logs that.
+func (l *levels) refusesOlder(m *raft.Message, from transport.Addr) bool {
+	n := l.s.n
+	if m.Level >= n.cfg.OldestLevel {
+		return false
 	}
-	if has == 0 {
-		if told := l.s.n.roster.server(string(m.From)).level; told <= level.Concord2 {
-			has = told
-		}
+	if n.roster.reports.due(n.now, "older "+string(m.From)) {
+		n.log(Warn, "raft", "ignored a server that runs a release before "+level.Name(n.cfg.OldestLevel)+
+			": stop that server, and upgrade it", "id", string(m.From), "address", string(from))
 	}
-	was := l.Former()
-	if l.OnHeard(string(m.From), has); l.Former() != was {
-		l.s.n.env.Save(SavedFormer, []byte(level.Name(l.Former())+"\n"))
-	}
+	return true
 }
+
+// founds tells whether the cluster is new. Data of a release that recorded no levels has had commands.
+func (l *levels) founds() bool { return l.IsNew() && !l.s.history.used }
+
+// outdated tells whether the data has a format that no leader writes any more.
+func (l *levels) outdated() bool { return l.Stored() < l.s.n.cfg.OldestLevel && !l.founds() }
 
 // undecided tells that the leader cannot tell yet what it may write. Commands wait until it can.
 func (l *levels) undecided() bool {
-	return l.s.leads() && (l.at != never || !l.s.dedup.ready() && l.Stored() < l.s.n.cfg.Level)
+	return l.s.leads() && (l.outdated() || !l.s.dedup.ready() && l.Stored() < l.s.n.cfg.Level)
 }
 
-// record puts what the leader has learnt into the log. It comes before the commands that it permits.
+// record puts what the leader has learnt into the log. It comes before the commands that it permits. If a proposal
+// fails, the next drain tries again.
 func (l *levels) record() {
-	s := l.s
-	if !s.dedup.ready() {
-		return
-	}
-	if l.IsNew() && !s.history.used {
-		_ = l.propose(wire.Levels{Allowed: l.ofFounders(), Final: true}) // the next drain tries again
-	} else if record, due := l.Record(); due {
-		_ = l.propose(record) // the same
-	}
-	switch awaits := l.Awaits(); {
-	case awaits && !l.waited && l.at == never:
-		l.at = s.n.now + levelWait
-	case !awaits && l.at != never:
-		l.at = never
-		s.n.calls.WakeSoon()
-	case !awaits:
-		l.waited = false
+	n := l.s.n
+	switch from := l.Allowed(); {
+	case !l.s.dedup.ready():
+	case l.founds():
+		_ = l.propose(wire.Levels{Allowed: l.ofFounders(), Final: true})
+	case l.outdated():
+		if l.propose(wire.Levels{Allowed: n.cfg.OldestLevel, Final: true}) == nil {
+			n.log(Warn, "server", "raising the data format, which ends the rollback to releases with an older format",
+				"from", level.WithFormatOf(level.Name(from)), "to", level.Name(n.cfg.OldestLevel))
+			n.calls.WakeSoon()
+		}
+	default:
+		if record, due := l.Record(); due {
+			_ = l.propose(record)
+		}
 	}
 }
 
@@ -113,13 +100,6 @@ func (l *levels) propose(record wire.Levels) error {
 		l.OnProposed(record)
 	}
 	return err
-}
-
-// written notes an entry that the leader has proposed, so that no server is added that could not read it.
-func (l *levels) written(entry []byte) {
-	if l.Stored() < l.s.n.cfg.Level {
-		l.OnWritten(wire.CommandKind(entry))
-	}
 }
 
 // ofFounders is the level at which a new cluster begins. It has no release to go back to and no data to lose, so only

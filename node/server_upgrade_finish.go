@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -84,7 +83,7 @@ func (l leadership) objection(id raft.ID, resp *wire.Response) string {
 	if r.Level > l.n.cfg.Level {
 		name = l.n.cfg.Name
 	}
-	if cmp.Or(r.Level, level.Oldest) != l.n.cfg.Level {
+	if r.Level != l.n.cfg.Level {
 		return "the server " + name + " runs an earlier release: upgrade all servers first"
 	}
 	return ""

@@ -43,23 +43,20 @@ func (p *proposals) knownFormat(w *write) decision {
 	return pass()
 }
 
-// spareReplicas keeps the deletion of an auth method from deleting replicated tokens. A server of concord.2 would
-// delete them anyway. So while there may be such a server, all servers delete them, and a comparison with the primary
-// datacenter restores the tokens at once.
+// spareReplicas keeps the deletion of an auth method from deleting replicated tokens.
 func (p *proposals) spareReplicas(w *write) decision {
 	if cfg := &p.s.n.cfg; !cfg.copiesACLs() || !cfg.ACL.CopyTokens || wire.IsKVWrite(w.Req.Command) {
 		return pass()
 	}
 	cmd, _ := wire.DecodeCommand(w.Req.Command)
 	if d, ok := cmd.(*catalog.DeleteAuthMethod); ok {
-		d.LocalOnly = p.s.levels.Permits(catalog.SinceLocalOnly)
-		w.deletesReplicas = !d.LocalOnly
+		d.LocalOnly = true
 		w.rewrite(d)
 	}
 	return pass()
 }
 
-// hasHistory refuses a command that needs a history while there is none. In the log it would prevent a downgrade.
+// hasHistory refuses a command that needs a history while there is none.
 func (p *proposals) hasHistory(w *write) decision {
 	if p.s.history.isMissingFor(w.Req.Command) {
 		return respond(refused(catalog.ErrHistoryOff.Error()))
@@ -78,21 +75,16 @@ func (p *proposals) valid(w *write) decision {
 // command in it costs all disks its length, and anybody can send one.
 const longCommand = 4 << 10
 
-// permitted checks the client's permission for a command that is long, that no rate limit bounds, that would prevent a
-// downgrade, or for which needsEarlyDenial or appliesLeniently says so. The servers check the permissions again when they
-// apply the entry.
+// permitted checks the client's permission for a command that is long, that no rate limit bounds, that is of a later
+// kind than the everyday commands, or for which needsEarlyDenial says so. The servers check the permissions again when
+// they apply the entry.
 func (p *proposals) permitted(w *write) decision {
 	n, text := p.s.n, w.Req.Command
 	client := n.Client(w.Req)
 	if client == nil || wire.IsRestore(text) {
 		return pass()
 	}
-	switch {
-	case p.appliesLeniently(text):
-		if !p.s.dedup.ready() { // the state may lack the record, or the token
-			return retry()
-		}
-	case len(text) < longCommand && !w.Req.Exempt && wire.CommandKind(text) <= level.Oldest && !needsEarlyDenial(w.call):
+	if len(text) < longCommand && !w.Req.Exempt && wire.CommandKind(text) <= level.Oldest && !needsEarlyDenial(w.call) {
 		return pass()
 	}
 	cmd, err := wire.DecodeCommand(text)
@@ -108,18 +100,8 @@ func (p *proposals) permitted(w *write) decision {
 	})
 }
 
-// appliesLeniently tells whether the servers would apply a command without the permission of each record that it
-// changes. They do so until the upgrade is finished, because servers of concord.6 must reach the same state.
-func (p *proposals) appliesLeniently(command []byte) bool {
-	if p.s.levels.Committed() >= catalog.SinceOwners || wire.IsKVWrite(command) {
-		return false
-	}
-	cmd, err := wire.DecodeCommand(command)
-	return err == nil && catalog.NeedsOwners(cmd)
-}
-
 // needsEarlyDenial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If
-// such a transaction were denied in the log, followers of an earlier release would give it the room of keys.
+// such a transaction were denied in the log, its receipt would take room.
 func needsEarlyDenial(c *call) bool {
 	if wire.IsKVWrite(c.Req.Command) { // most commands are
 		return false

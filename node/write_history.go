@@ -6,17 +6,15 @@ import (
 
 	"concord/catalog"
 	"concord/node/machine"
-	"concord/node/upgrade"
 	"concord/wire"
 )
 
 // historyKeeper is the leader's part in the history (catalog/DESIGN.md). It adds the origin to each command, and turns
-// the history on in a new cluster. While the history is off it writes nothing that an earlier release cannot apply.
+// the history on in a new cluster.
 type historyKeeper struct {
-	cfg    *Config
-	log    logger
-	levels *upgrade.Gate
-	dedup  *dedup
+	cfg   *Config
+	log   logger
+	dedup *dedup
 	// postponesExpiry is server.postponesExpiry.
 	postponesExpiry func(byAge bool) bool
 
@@ -29,7 +27,7 @@ type historyKeeper struct {
 }
 
 func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
-	h := &historyKeeper{cfg: &s.n.cfg, log: s.n.log, levels: s.levels.Gate, dedup: s.dedup,
+	h := &historyKeeper{cfg: &s.n.cfg, log: s.n.log, dedup: s.dedup,
 		postponesExpiry: s.postponesExpiry}
 	h.applied(a)
 	return h
@@ -51,7 +49,7 @@ func (h *historyKeeper) foundsCluster(term uint64) bool {
 		return false
 	}
 	h.founded = term
-	return h.levels.Permits(catalog.SinceHistory)
+	return true
 }
 
 // isMissingFor tells whether a command needs a history, and there is none.
@@ -74,9 +72,7 @@ func (h *historyKeeper) loggedOrigin(w *write, wall time.Time) catalog.Origin {
 	if w.rehearsed != nil {
 		origin.Rows = w.rehearsed.Rows
 	}
-	if w.rehearsed != nil && w.rehearsed.Exceeds || h.mayExceed(w.command) {
-		origin.Limited = h.levels.Permits(catalog.SinceAllowance)
-	}
+	origin.Limited = w.rehearsed != nil && w.rehearsed.Exceeds || h.mayExceed(w.command)
 	return origin
 }
 
@@ -95,24 +91,18 @@ func (h *historyKeeper) mayExceed(command []byte) bool {
 }
 
 // warnTooLarge says what the history has lost to an entry that was beyond its allowance.
-func (h *historyKeeper) warnTooLarge(entry, command []byte, index uint64) {
-	outcome := "is recorded without old values"
-	if origin, _ := wire.CutOrigin(entry); !origin.Limited {
-		if !h.mayExceed(command) { // finishing the upgrade would not help
-			return
-		}
-		outcome = "pushes out the older records of its budget: to keep them next time, " +
-			runFinish(h.cfg.Datacenter)
+func (h *historyKeeper) warnTooLarge(entry []byte, index uint64) {
+	if origin, _ := wire.CutOrigin(entry); origin.Limited {
+		h.log(Warn, "server", "a write is too large for the history, and is recorded without old values", "index", index)
 	}
-	h.log(Warn, "server", "a write is too large for the history, and "+outcome, "index", index)
 }
 
 // origin says who has made a write, and when.
 func (h *historyKeeper) origin(w *write, wall time.Time) catalog.Origin {
 	from := &w.Req.Origin
 	o := catalog.Origin{Time: wall, Agent: cmp.Or(from.Agent, h.cfg.Name), Address: cmp.Or(from.Address, from.For),
-		Checks: h.levels.Stored() >= catalog.SinceUndo && !wire.IsKVWrite(w.Req.Command)}
-	o.NoExpiry = h.levels.Stored() >= catalog.SinceNoExpiry && h.postponesExpiry(w.tendsHistory)
+		Checks: !wire.IsKVWrite(w.Req.Command)}
+	o.NoExpiry = h.postponesExpiry(w.tendsHistory)
 	if o.Checks && from.Definitions != "" {
 		o.Definitions = catalog.AcceptDefinitions(w.Req.Subject(), from.Definitions)
 	}
@@ -132,9 +122,4 @@ func (s *server) postponesExpiry(byAge bool) bool {
 		return s.repair.QuorumNeedsUnverified(s.members(), s.n.Verification())
 	}
 	return !s.space.IsRefusing() && s.repair.QuorumNeedsDamaged(s.members())
-}
-
-// withholds tells whether a command of the leader must wait, because an earlier release would ignore Origin.NoExpiry.
-func (h *historyKeeper) withholds(cmd catalog.Command) bool {
-	return expiresByAge(cmd) && h.levels.Stored() < catalog.SinceNoExpiry && h.postponesExpiry(true)
 }

@@ -4,11 +4,9 @@ import (
 	"hash/crc64"
 	"time"
 
-	"concord/catalog"
 	"concord/node/clock"
 	"concord/node/forward"
 	"concord/node/machine"
-	"concord/node/upgrade"
 	"concord/wire"
 )
 
@@ -50,7 +48,7 @@ func (d *dedup) sinceStamp() time.Duration { return max(0, d.counted()-d.stamped
 
 // lookUp returns the receipt of a write, or a refusal if the write has none and still must not begin. It returns neither
 // for a new write.
-func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal *wire.Response) {
+func (d *dedup) lookUp(c *call) (_ *wire.Receipt, refusal *wire.Response) {
 	id := c.Write
 	id.Age = d.calls.Age(c)
 	receipt, covered, err := d.find(id, ownerOf(c))
@@ -64,8 +62,6 @@ func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal 
 		return receipt, nil
 	case c.Req.Command == nil && c.Req.Procedure == nil:
 		return nil, notSeen()
-	case id.Key != nil && levels.Lacking(catalog.SinceWriteIDs) != "": // a follower would not keep the key
-		return nil, forward.NoKeys()
 	case id.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
 		return nil, &wire.Response{Code: wire.Busy,
 			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"}
@@ -75,15 +71,11 @@ func (d *dedup) lookUp(c *call, levels *upgrade.Gate) (_ *wire.Receipt, refusal 
 	return nil, nil
 }
 
-// find is Receipts.Find for both IDs of a write. The denial of another token says nothing about this one.
+// find is Receipts.Find. The denial of another token says nothing about this one.
 func (d *dedup) find(w wire.Write, owner uint64) (r *wire.Receipt, covered time.Duration, err error) {
 	r, covered, err = d.receipts.Find(&w)
 	if err == nil && r != nil && w.Key != nil && r.Owner != owner && r.Result != nil && r.Result.IsDenial() {
 		r = nil
-	}
-	if err == nil && r == nil && w.OtherID != (wire.WriteID{}) {
-		w.ID, w.OtherID = w.OtherID, wire.WriteID{}
-		return d.find(w, owner)
 	}
 	return r, covered, err
 }

@@ -356,36 +356,6 @@ func TestLongWritesOnSlowLinks(t *testing.T) {
 	}
 }
 
-// A server of an earlier release takes a request with an ID for empty. Then the write goes without one, and only once.
-// A write that has a key, or that may have been applied, goes nowhere.
-func TestServersWithoutIDs(t *testing.T) {
-	t.Parallel()
-	refusal := func() *wire.Response { return refused(wire.NothingAsked) }
-	lose := func(n *Node, w *world) {
-		n.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: w.take()[0].To})
-		n.calls.Wake()
-	}
-	n, w := agentOf(t, 2)
-	n.OnRequest(1, setKey("k", "v"))
-	require.NotZero(t, w.request(0).Write.ID)
-	w.respond(n, w.take()[0], refusal())
-	require.Zero(t, w.request(0).Write)
-	lose(n, w)
-	require.Empty(t, w.sent)
-	require.Equal(t, wire.Unknown, w.lastAnswer().Code)
-
-	n.OnRequest(2, setKey("k", "v"))
-	lose(n, w)
-	w.respond(n, w.take()[0], refusal())
-	require.Empty(t, w.sent)
-	require.Equal(t, wire.Unknown, w.lastAnswer().Code)
-
-	n.OnRequest(3, keyed(setKey("k", "v"), 1, 1))
-	w.respond(n, w.take()[0], refusal())
-	require.Empty(t, w.sent)
-	require.Equal(t, wire.Overloaded, w.lastAnswer().Code)
-}
-
 func keyed(req *wire.Request, key, digest byte) *wire.Request {
 	req.Write = wire.Write{ID: wire.WriteID{key}, Key: &wire.Key{Digest: [32]byte{digest}}}
 	return req
@@ -428,19 +398,4 @@ func TestDeniedTransactionWithAKeyStaysOutOfTheLog(t *testing.T) {
 	resp := h.ask(keyed(&wire.Request{Command: wire.AppendCommand(nil, txn)}, 1, 1))
 	require.True(t, resp.Result.IsDenial())
 	require.Zero(t, resp.Result.Index)
-}
-
-// An agent of an earlier release may have given the same key another ID.
-func TestWriteIsFoundByItsOtherID(t *testing.T) {
-	t.Parallel()
-	h := newFederation(t, false).in["dc1"][3]
-	send := func(id byte, other wire.WriteID) *wire.Request {
-		req := keyed(setKey("k", "v"), id, 1)
-		req.Token, req.Write.OtherID = catalog.Fingerprint(loginRoot), other
-		return req
-	}
-	first := send(1, wire.WriteID{})
-	applied := h.ask(first).Result
-	require.True(t, applied.OK)
-	require.Equal(t, applied, h.ask(send(2, first.Write.ID)).Result)
 }

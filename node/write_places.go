@@ -21,11 +21,9 @@ type write struct {
 	size       int    // of its command when it entered the stage
 	stage      stage
 
-	nextCheck       uint8 // in onArrival
-	screened        bool  // see proposals.screens
-	late            bool  // it was refused after its turn had come, and has a reservation
-	deletesReplicas bool  // see spareReplicas
-	tendsHistory    bool  // see expiresByAge
+	nextCheck    uint8 // in onArrival
+	late         bool  // it was refused after its turn had come, and has a reservation
+	tendsHistory bool  // see expiresByAge
 
 	onBehalf   *call             // the client's procedure that this command of the leader completes, or nil
 	begunIn    uint64            // the term in which the driver got this procedure
@@ -92,12 +90,6 @@ func (ps *places) move(w *write, to stage) {
 	case proposed:
 		ps.byIndex[w.entry.Index] = w
 	}
-}
-
-// precede puts a write just before another one of the same stage.
-func (ps *places) precede(w, other *write) {
-	ps.lists[w.stage].remove(w)
-	ps.lists[w.stage].insert(w, other)
 }
 
 // take moves the first writes of a stage to checking, and returns them. The caller must settle each one.

@@ -46,23 +46,6 @@ func TestAWriteLeavesAStageWhenItEntersAnother(t *testing.T) {
 	}
 }
 
-func TestALaterAttemptTakesThePlaceOfAnEarlierOne(t *testing.T) {
-	t.Parallel()
-	for replaced := range 3 {
-		ps := newPlaces()
-		var want []*write
-		for size := range 3 {
-			want = append(want, placed(&ps, awaitingRehearsal, size))
-		}
-		later := placed(&ps, awaitingRehearsal, 3)
-		ps.precede(later, want[replaced])
-		ps.move(want[replaced], outside)
-		want[replaced] = later
-		require.Equal(t, want, slices.Collect(ps.all(awaitingRehearsal)))
-		require.NoError(t, ps.verify())
-	}
-}
-
 func TestTheInvariantOfTheStagesCanFail(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -65,7 +65,7 @@ func (p *proposals) preflightQuery() (q *catalog.Preflight, tried []*write) {
 		if err != nil {
 			continue
 		}
-		origin.Limited = s.history.mayExceed(w.Req.Command) && s.levels.Permits(catalog.SinceAllowance)
+		origin.Limited = s.history.mayExceed(w.Req.Command)
 		q.Commands, q.Origins, tried = append(q.Commands, cmd), append(q.Origins, origin), append(tried, w)
 	}
 	return q, tried

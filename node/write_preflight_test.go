@@ -11,8 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/catalog/level"
-	"concord/internal/tier"
 	"concord/raft"
 	"concord/store"
 	"concord/transport"
@@ -119,8 +117,8 @@ func (h *host) setHistory(settings string) {
 }
 
 // withOldValues returns a cluster that has the text "cold" only in the older records of its history.
-func withOldValues(t *testing.T, servers int, format uint8) *cluster {
-	c := newClusterOf(t, servers, 0, func(cfg *Config) { cfg.Level, cfg.HistoryByDefault = format, true })
+func withOldValues(t *testing.T, servers int) *cluster {
+	c := newClusterOf(t, servers, 0, func(cfg *Config) { cfg.HistoryByDefault = true })
 	c.boss().setHistory(`"Enabled":true,"MaxAge":"1m","MaxBytes":65536`)
 	for i, value := range strings.Fields(strings.Repeat("cold ", 20) + "warm new") {
 		require.Equal(t, wire.OK, c.boss().ask(setKey("k", fmt.Sprintf("%s%400d", value, i))).Code)
@@ -145,25 +143,23 @@ func (h *host) overfillHistory() (refusal *wire.Response) {
 
 func TestExpiryByAgeStopsNoDamagedServer(t *testing.T) {
 	t.Parallel()
-	for _, format := range tier.Sample([]uint8{level.Concord5}, []uint8{level.Concord4, level.Concord5}) {
-		for _, verified := range []bool{false, true} {
-			for _, texts := range [][]string{{"cold"}, {"elsewhere", "cold", "cold"}, {"cold", "cold", "elsewhere"}} {
-				t.Run(fmt.Sprint(format, verified, texts), func(t *testing.T) {
-					t.Parallel()
-					c := withOldValues(t, len(texts), format)
-					c.restartWithBadRows(verified, texts...)
-					require.Equal(t, wire.OK, c.boss().put("newer").Code)
-					c.pass(time.Minute)
-					require.Equal(t, wire.OK, c.boss().put("afterwards").Code)
-				})
-			}
+	for _, verified := range []bool{false, true} {
+		for _, texts := range [][]string{{"cold"}, {"elsewhere", "cold", "cold"}, {"cold", "cold", "elsewhere"}} {
+			t.Run(fmt.Sprint(verified, texts), func(t *testing.T) {
+				t.Parallel()
+				c := withOldValues(t, len(texts))
+				c.restartWithBadRows(verified, texts...)
+				require.Equal(t, wire.OK, c.boss().put("newer").Code)
+				c.pass(time.Minute)
+				require.Equal(t, wire.OK, c.boss().put("afterwards").Code)
+			})
 		}
 	}
 }
 
 func TestExpiryFindsDamageThatIsNewerThanTheVerification(t *testing.T) {
 	t.Parallel()
-	c := withOldValues(t, 1, level.Concord5)
+	c := withOldValues(t, 1)
 	c.restartWithBadRows(true, "cold")
 	only := c.boss()
 	require.Equal(t, wire.OK, only.put("newer").Code)
@@ -175,7 +171,7 @@ func TestExpiryFindsDamageThatIsNewerThanTheVerification(t *testing.T) {
 
 func TestStateOpensWithoutItsOldestRecord(t *testing.T) {
 	t.Parallel()
-	c := withOldValues(t, 1, level.Concord5)
+	c := withOldValues(t, 1)
 	for _, key := range []string{"k", "other"} { // deletions have a queue of their own
 		c.boss().ask(setKey(key, "deleted "+key))
 		c.boss().writes(&catalog.KVWrite{Op: catalog.KVDelete, Key: key})
@@ -186,7 +182,7 @@ func TestStateOpensWithoutItsOldestRecord(t *testing.T) {
 
 func TestExpiryBySizeWaitsForAQuorumOfWholeStates(t *testing.T) {
 	t.Parallel()
-	c := withOldValues(t, 3, level.Concord5)
+	c := withOldValues(t, 3)
 	c.restartWithBadRows(true, "cold", "cold", "cold")
 	require.Nil(t, c.boss().overfillHistory())
 	for _, h := range c.hosts {
@@ -200,21 +196,9 @@ func TestExpiryBySizeWaitsForAQuorumOfWholeStates(t *testing.T) {
 	require.LessOrEqual(t, keys.Bytes, keys.MaxBytes)
 }
 
-// Servers of concord.4 would not postpone the expiry.
-func TestDamagedHistoryCanBeTurnedOffDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	c := withOldValues(t, 3, level.Concord4)
-	c.restartWithBadRows(true, "cold", "cold", "cold")
-	refusal := c.boss().overfillHistory()
-	require.NotNil(t, refusal)
-	require.Contains(t, refusal.Err, "turn the history off")
-	c.boss().setHistory(`"Enabled":false`)
-	require.Nil(t, c.boss().overfillHistory())
-}
-
 func TestCommandThatNeedsABadBlockStaysOutOfTheLog(t *testing.T) {
 	t.Parallel()
-	c := withOldValues(t, 3, level.Concord5)
+	c := withOldValues(t, 3)
 	c.boss().writes(&catalog.WriteWithTTL{TTL: 20 * time.Second,
 		Write: catalog.KVWrite{Op: catalog.KVSet, Key: "a/b", Value: []byte("unreadable")}})
 	c.restartWithBadRows(true, "unreadable", "unreadable", "unreadable")

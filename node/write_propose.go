@@ -51,10 +51,6 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 		done(refused(fmt.Sprintf("%T is too large for the log: %d bytes", cmd, len(data))))
 		return
 	}
-	if l.history.withholds(cmd) {
-		done(needsDamagedData())
-		return
-	}
 	req := &wire.Request{Trusted: true, Command: data}
 	if c != nil {
 		req.Origin = c.Req.Origin
@@ -144,7 +140,6 @@ func (p *proposals) propose(batch []*write) {
 	for i, w := range passed {
 		switch err {
 		case nil:
-			s.levels.written(data[i])
 			w.entry = raft.Position{Index: first + uint64(i), Term: term}
 			p.settle(w, waitIn(proposed))
 			p.made++
@@ -204,10 +199,7 @@ func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
 	p.s.compact.OnFreed(w.frees)
 	result := out.Results[i]
 	if result.TooLarge {
-		p.s.history.warnTooLarge(e.Data, w.Req.Command, result.Index)
-	}
-	if w.deletesReplicas && result.OK {
-		p.s.led.OnReplicasDeleted()
+		p.s.history.warnTooLarge(e.Data, result.Index)
 	}
 	p.settle(w, respond(final(outcome(&result))))
 }

@@ -35,17 +35,6 @@ func (p *proposals) rehearse(w *write, term uint64) decision {
 		r.write = w
 		return p.decideRehearsed(r)
 	}
-	if term == 0 { // only a follower can have two attempts of a write, because a leader holds duplicates back
-		isEarlier := func(other *write) bool { return other.rehearseIn == 0 && w.repeats(other) }
-		if earlier := p.places.find(awaitingRehearsal, isEarlier); earlier != nil {
-			return replace(earlier)
-		}
-		if isCurrent && r.rehearsed == nil {
-			earlier := r.write
-			r.write = w
-			return replace(earlier)
-		}
-	}
 	if p.places.count(awaitingRehearsal) >= n.cfg.MaxRequests {
 		return respond(busy())
 	}
@@ -95,7 +84,6 @@ func (p *proposals) beginRehearsal(w *write) decision {
 	}
 	p.rehearsals.current = r
 	p.s.reads.own(nil, &catalog.Rehearsal{Command: cmd, Origin: origin}, func(t *ReadTask) {
-		// A later attempt may have replaced w meanwhile, so the result is for r.write.
 		if t.Response.Code != wire.OK {
 			p.rehearsals.current = nil
 			p.settle(r.write, respond(t.Response))

@@ -136,16 +136,3 @@ func TestOnlyRevertsAndUndosAreRehearsedAndOnlyOnce(t *testing.T) {
 	require.EqualValues(t, 2, revertOf(responses[0]).Deleted)
 	require.Equal(t, 2, rehearsals)
 }
-
-func TestAFollowerRehearsesOnlyOnceForALeaderOfAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	c := withSmallHistory(newClusterOf(t, 3, 1, ofRelease(level.Concord3)), 2)
-	follower := c.aFollower()
-	follower.runs(level.Newest)
-	responses, rehearsals := rehearseSlowly(follower, c.hosts[3], string(follower.cfg.RPCAddr),
-		c.revert(false), c.revert(false))
-	for _, resp := range responses {
-		require.Equal(t, wire.OK, resp.Code, resp.Err)
-	}
-	require.Equal(t, 2, rehearsals)
-}

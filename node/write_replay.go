@@ -8,7 +8,7 @@ import (
 
 // takesRepeated responds to a write that is not new, or may not be. It reports false if the write may begin.
 func (s *server) takesRepeated(c *call) bool {
-	switch receipt, refusal := s.dedup.lookUp(c, s.levels.Gate); {
+	switch receipt, refusal := s.dedup.lookUp(c); {
 	case receipt != nil:
 		s.respondFromReceipt(c, receipt)
 	case refusal != nil:

@@ -24,16 +24,6 @@ func (p *proposals) rehearseRevert(w *write) decision {
 	return p.rehearse(w, p.s.term)
 }
 
-// screens takes a revert that is on its way to a leader of an earlier release, which would apply it unchecked.
-func (p *proposals) screens(c *call) bool {
-	if !isRevert(c) || writeOf(c).screened || p.s.levelOf(p.s.leader) >= catalog.SinceAllowance {
-		return false
-	}
-	w := writeOf(c)
-	p.settle(w, p.rehearse(w, 0))
-	return true
-}
-
 // decideRevert refuses a rehearsed revert, forwards it, or lets it pass.
 func (p *proposals) decideRevert(r *rehearsal) decision {
 	s, result := p.s, &r.rehearsed.Result
@@ -44,13 +34,8 @@ func (p *proposals) decideRevert(r *rehearsal) decision {
 	}
 	switch {
 	case out != nil && out.NeedsForce() && !cmd.Force:
-		resp := refused(irreversible)
-		if s.levels.Stored() < catalog.SinceAllowance {
-			resp.Err += ". Before that, upgrade all servers and " + runFinish(s.n.cfg.Datacenter)
-		}
-		return respond(resp)
-	case r.term == 0 || !s.leadsIn(r.term):
-		r.write.screened = true
+		return respond(refused(irreversible))
+	case !s.leadsIn(r.term):
 		if d := p.notLate(r.write); !d.passes() {
 			return d
 		}
@@ -58,8 +43,6 @@ func (p *proposals) decideRevert(r *rehearsal) decision {
 		return reroute()
 	case out == nil: // the client lacks the permission
 		return respond(outcome(result))
-	case r.rehearsed.Exceeds && cmd.Force && !s.levels.Permits(catalog.SinceAllowance): // it would erase the history
-		return respond(s.levels.refusal(catalog.SinceAllowance))
 	case out.Error != nil: // the cause may be gone when the revert is applied, and its size is then unknown
 		r.rehearsed.Spare = 0
 	}
@@ -69,16 +52,15 @@ func (p *proposals) decideRevert(r *rehearsal) decision {
 // loggedRevert returns a revert as the log gets it.
 //
 // Writes since the rehearsal may have enlarged a revert. If they could exceed its allowance, it gets the condition that
-// none of its keys has changed, which servers of all releases check.
+// none of its keys has changed.
 func (p *proposals) loggedRevert(r *rehearsal, cmd catalog.RevertKeys) []byte {
 	grown := rowsPerByte * (p.logged - r.settled)
-	cmd.Force = cmd.Force && p.s.levels.Permits(catalog.SinceAllowance)
 	if (grown > r.rehearsed.Spare || !p.s.leadsIn(r.term)) && !cmd.Force && cmd.UnchangedSince == 0 {
 		cmd.UnchangedSince = r.rehearsed.Seen
 	}
 	if cmd.Force && grown > r.rehearsed.Spare {
 		r.rehearsed.Exceeds = true
 	}
-	cmd.Force = false // or even a small revert would prevent a downgrade
+	cmd.Force = false // the leader has decided, and the origin has the limit
 	return wire.AppendCommand(nil, &cmd)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/wire"
 )
 
@@ -19,8 +18,6 @@ type smallHistory struct {
 }
 
 const fileSize = 4 << 10
-
-var finishFirst = ". Before that, upgrade all servers and " + runFinish("dc1")
 
 func withSmallHistory(of *cluster, files int) *smallHistory {
 	c := &smallHistory{cluster: of}
@@ -78,7 +75,7 @@ func revertOf(resp *wire.Response) *catalog.Reverted {
 
 func TestWritesThatOvertakeARevertCannotMakeItIrreversible(t *testing.T) {
 	t.Parallel()
-	c := withSmallHistory(upgraded(t, 1, level.Concord3), 1)
+	c := withSmallHistory(newCluster(t, 1, 0), 1)
 	done := revertOf(c.boss().together(c.revert(false), file(1))[0])
 	require.EqualValues(t, 2, done.Deleted, "a revert of busy keys succeeds while it is sure to fit")
 
@@ -87,36 +84,7 @@ func TestWritesThatOvertakeARevertCannotMakeItIrreversible(t *testing.T) {
 		cmds = append(cmds, file(i))
 	}
 	require.Equal(t, catalog.HistoryChanged, revertOf(c.boss().together(cmds...)[0]).Error.Reason)
-	require.Equal(t, irreversible+finishFirst, c.boss().writes(c.revert(false)).Err)
-	require.False(t, c.boss().endsRollback())
-}
-
-func TestAnIrreversibleRevertWaitsForTheEndOfTheUpgrade(t *testing.T) {
-	t.Parallel()
-	c := withSmallHistory(upgraded(t, 1, level.Concord3), 2)
-	require.False(t, revertOf(c.boss().writes(c.revert(true))).Irreversible)
-	for i := range 12 {
-		c.boss().writes(file(i))
-	}
-	require.Equal(t, irreversible+finishFirst, c.boss().writes(c.revert(false)).Err)
-	refusedFor(t, c.boss().writes(c.revert(true)), "concord operator upgrade finish")
-	require.False(t, c.boss().endsRollback())
-	require.Equal(t, wire.OK, c.boss().finishes().Code)
 	require.Equal(t, irreversible, c.boss().writes(c.revert(false)).Err)
-	require.True(t, revertOf(c.boss().writes(c.revert(true))).Irreversible)
-}
-
-func TestAWriteThatIsTooLargeForTheHistoryKeepsTheRollback(t *testing.T) {
-	t.Parallel()
-	c := withSmallHistory(upgraded(t, 1, level.Concord3), 12)
-	txn := &catalog.TxnWrite{}
-	for i := range 12 {
-		txn.Ops = append(txn.Ops, catalog.TxnOp{Verb: catalog.TxnDelete, KV: &catalog.DirEntry{Key: file(i).Key}})
-	}
-	require.True(t, c.boss().writes(txn).Result.OK)
-	require.False(t, c.boss().endsRollback())
-	require.True(t, c.boss().said("a write is too large for the history, and pushes out the older records of its "+
-		"budget: to keep them next time, "+runFinish("dc1")))
 }
 
 func TestAWriteThatIsTooLargeForTheHistoryKeepsTheOlderRecords(t *testing.T) {
@@ -137,23 +105,6 @@ func TestAWriteThatIsTooLargeForTheHistoryKeepsTheOlderRecords(t *testing.T) {
 	require.True(t, leader.said(warning))
 	undo := &catalog.RevertKeys{Scope: catalog.KeyScope{Key: file(0).Key}, Undo: small.Index}
 	require.Nil(t, revertOf(leader.writes(undo)).Error)
-}
-
-func TestAHalfUpgradedClusterRefusesAnIrreversibleRevert(t *testing.T) {
-	t.Parallel()
-	c := withSmallHistory(newClusterOf(t, 3, 0, ofRelease(level.Concord3)), 12)
-	leader, follower := c.boss(), c.aFollower()
-	follower.runs(level.Newest)
-	rehearsals := leader.server.reads.internal.last
-	require.Equal(t, irreversible+finishFirst, follower.writes(c.revert(false)).Err)
-	require.Equal(t, rehearsals, leader.server.reads.internal.last, "a leader of concord.3 would not refuse it")
-	one := c.revert(false)
-	one.Scope = catalog.KeyScope{Key: "files/1"}
-	require.EqualValues(t, 1, revertOf(follower.writes(one)).Deleted)
-
-	require.Equal(t, wire.OK, leader.ask(&wire.Request{Procedure: &wire.TransferLeader{ID: follower.cfg.ID}}).Code)
-	require.Equal(t, irreversible+finishFirst, follower.writes(c.revert(false)).Err)
-	refusedFor(t, follower.writes(c.revert(true)), "upgrade all servers first")
 }
 
 func TestAWriteDoesNotWaitForAFloodOfReverts(t *testing.T) {

@@ -184,8 +184,5 @@ func (g *spaceGate) refusal(w *write) *wire.Response {
 		what = "and their reserve is used up: " + disks.SpaceRemedy
 	}
 	text := fmt.Sprintf("the servers' disks are full, %s, to free at least %d MiB on each", what, max(0, g.lacking(w))>>20+1)
-	if g.history.on && g.history.levels.Stored() < catalog.SinceHistoryLimit {
-		text += ". The history keeps deleted values, and gives way only after 'operator upgrade finish'"
-	}
 	return &wire.Response{Code: wire.Overloaded, Reason: wire.ReasonDisksFull, Err: text}
 }

@@ -16,8 +16,6 @@ import (
 //
 //   - whether an agent may write for a node, by its certificate (notItsOwn);
 //   - acl:write for the steps of a restore (mayRestore), whose entries name no client;
-//   - until the upgrade to concord.7 is finished, the permission for the stored records that a command of
-//     catalog.NeedsOwners changes (permitted, appliesLeniently), because servers of concord.6 would not ask for it;
 //   - the permission for a procedure, such as the removal of a server (procedure.go). What the leader then proposes
 //     names no client either.
 //
@@ -39,7 +37,7 @@ import (
 // Node.Drain ends each turn of the event loop. A write is relayed if its client has asked another agent. It is late if
 // it has missed the time by which that agent wanted it begun (forward.Forwarder.IsLate).
 //
-// A write can wait in nine stages. In batched it can wait for four things, and usually waits for none:
+// A write can wait in nine stages. In batched it can wait for three things, and usually waits for none:
 //
 //	stage              waits for                             for how long
 //	querying           its client's permissions; at the end  one read, which a server that is behind relays; up
@@ -53,7 +51,6 @@ import (
 //	batched            the commit of a busy leader's last    twice the time that the leader's disk took for that batch
 //	                   batch (write_pace.go)
 //	                   a new leader's earlier entries        until they are applied
-//	                   the format levels of the servers      levelWait (250 ms), if the command may need them
 //	                   the trial run of the batch            one read; a damaged leader first applies its whole log
 //	                   (write_preflight.go)
 //	weighing           its trial run, on nearly full disks   one read; it then returns to batched
@@ -78,8 +75,6 @@ import (
 //   - One that is querying, weighing, awaitingRehearsal or rehearsing first gets the result of its read. Unless that
 //     refuses it, it goes to the next leader too.
 //   - A command that the leader itself decided on fails instead of going to the next leader, which may know better.
-//
-// A follower uses the two stages of the rehearsal too, for a revert that it forwards to a leader of an earlier release.
 
 // stage says where a write is. The stages are in the order in which a write first reaches them.
 type stage uint8
@@ -110,7 +105,7 @@ var onArrival = []check{
 	(*proposals).spareReplicas,  // the deletion of an auth method keeps replicated tokens
 	(*proposals).hasHistory,     // the history is on, if the command needs it
 	(*proposals).valid,          // the command of another agent keeps the limits of the API
-	(*proposals).permitted,      // the client may give the command, if the log's denial is costly or missing
+	(*proposals).permitted,      // the client may give the command, if the log's denial is costly
 	(*proposals).rehearseRevert, // a revert can be undone, or is forced
 	(*proposals).rehearseUndo,   // an undo succeeds, and is no dry run
 	(*proposals).prepareACLs,    // the end of a restore gets the command that starts the ACLs
@@ -163,7 +158,6 @@ type decision struct {
 	response *wire.Response
 	handBack func(*forward.Forwarder, *call)
 	read     func(then func(decision))
-	replaces *write
 }
 
 func pass() decision            { return decision{to: checking} }
@@ -173,9 +167,6 @@ func waitIn(s stage) decision { return decision{to: s} }
 
 // await lets a write wait in a stage for a read, which ends with the next decision.
 func await(s stage, read func(then func(decision))) decision { return decision{to: s, read: read} }
-
-// replace gives a write the place of its earlier attempt, which is refused.
-func replace(earlier *write) decision { return decision{to: earlier.stage, replaces: earlier} }
 
 func respond(resp *wire.Response) decision { return decision{to: outside, response: resp} }
 
@@ -199,8 +190,5 @@ func (p *proposals) settle(w *write, d decision) {
 		d.handBack(p.s.n.calls, w.call)
 	case d.read != nil:
 		d.read(func(next decision) { p.resume(w, next) })
-	case d.replaces != nil:
-		p.places.precede(w, d.replaces)
-		p.settle(d.replaces, respond(busy()))
 	}
 }

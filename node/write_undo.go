@@ -17,9 +17,6 @@ func (p *proposals) rehearseUndo(w *write) decision {
 	if !ok {
 		return pass()
 	}
-	if refusal := s.levels.refusal(catalog.SinceUndo); refusal != nil {
-		return respond(refusal)
-	}
 	if undo.Primary = ""; s.n.cfg.copiesEntries() {
 		undo.Primary = s.n.cfg.ACL.Primary
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/raft/rafttest"
 )
 
@@ -25,7 +24,7 @@ func TestGolden(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
-			raw, err := textfile.Read(file)
+			raw, err := os.ReadFile(file)
 			require.NoError(t, err)
 			want := string(raw)
 			got := rafttest.Golden(want)

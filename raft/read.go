@@ -39,8 +39,7 @@ const maxAsks = 5
 // must be unique. A follower forwards the request to its leader.
 //
 // If lease is true, the leader may serve a follower's request from its lease, as LeaseRead does, without a round of
-// heartbeats. The parameter is variadic only so that programs written for an earlier release still compile. Omitting it
-// means false.
+// heartbeats. Omitting it means false.
 func (n *Node) ReadIndex(now time.Duration, id uint64, lease ...bool) {
 	n.advance(now)
 	switch {

@@ -15,7 +15,7 @@ const statelessTenure = 10
 // SetStateless tells the node whether its state machine is unusable, for example because it is damaged. A stateless
 // node still votes and acknowledges entries, but returns no more entries in Ready.Committed. It asks the leader for a
 // snapshot that covers at least the committed entries that it has returned so far. A leader that becomes stateless
-// steps down. A leader of release concord.4 or earlier ignores the request for a snapshot.
+// steps down.
 //
 // The node stops being stateless when a snapshot is installed. The driver may also call SetStateless with false, if the
 // state machine can continue where it stopped.

@@ -190,8 +190,7 @@ type Message struct {
 	Match  uint64 // MsgAppendReply: highest index where the log on disk matches the leader's
 	// In a rejected MsgAppendReply, HintIndex and HintTerm identify the last entry at which the two logs may still
 	// match (end of section 5.3). In an accepted MsgAppendReply, HintIndex is the last index that the follower has
-	// received, on disk or not. In a MsgSnapshotReply, HintIndex is how many bytes of chunks the follower can buffer;
-	// earlier releases buffer no chunks.
+	// received, on disk or not. In a MsgSnapshotReply, HintIndex is how many bytes of chunks the follower can buffer.
 	HintIndex, HintTerm uint64
 
 	// In MsgAppend, MsgSnapshot and MsgReadIndexReply, Voter means that the receiver may count towards a quorum: it is

@@ -38,8 +38,7 @@ func (k *seeker) claimant(r relation) (by addr) {
 	return by
 }
 
-// inquire asks which cluster has sent a message to this address. A hello would not do, because concord.3 admits
-// whoever sends one.
+// inquire asks which cluster has sent a message to this address.
 func (s *server) inquire(cluster string, sender addr) {
 	k := &s.seeker
 	c, known := k.claims[cluster]

@@ -55,7 +55,7 @@ type Options struct {
 	// default is 64 MiB.
 	SnapshotBytes int64
 	// AllowDivergence makes the server log ErrDiverged instead of stopping. Set it for an upgrade that changes only the
-	// form of results. "Limits" in the package comment says what holds in a cluster with servers of an earlier release.
+	// form of results.
 	AllowDivergence bool
 	// ConcurrentReads lets the functions passed to Read and ReadStale run concurrently. They must then change nothing.
 	ConcurrentReads bool

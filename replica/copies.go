@@ -9,7 +9,7 @@ import (
 )
 
 // A leader decides whether a batch is applied, and writes that into the entry in place of its sender's notBefore. No
-// clock reaches the first of these times, and none precedes the second. So earlier releases follow the decision, too.
+// clock reaches the first of these times, and none precedes the second.
 const (
 	applyBatch time.Duration = 1 << 62
 	skipBatch  time.Duration = 0

@@ -210,13 +210,6 @@
 // right state, and start the wrong servers with empty folders, one at a time. Turn the option off when each server has
 // taken another snapshot.
 //
-// A server of concord.5 also votes on entries that it has replayed after a restart, and its snapshots have no checksums
-// of results.
-//
-// A server of concord.4 or earlier does not vote. It stops at each leader's checksum that differs from its own, also in
-// the replay after a rollback. If such a server is the leader and is wrong, it serves until the other servers depose it
-// or stop.
-//
 // # Limits
 //
 // Every peer that the transport admits is trusted, so give the transport a secret or TLS. The cluster's name guards
@@ -225,16 +218,7 @@
 // The estimate of the lag assumes that all commands are equally expensive. So among slow commands, a burst of cheap
 // commands can fail at deadlines that it would have met. Give the cheap commands a longer deadline, or none.
 //
-// Servers of concord.4 work with this release, and each can be rolled back. But in the entries of a leader of concord.4
-// or earlier, the size of results can decide whether a command is applied. So change results in a rollout of their own:
-// after all servers run this release and have applied a command, and when you will not roll it back any more.
-//
-// Recover and Form of concord.4 skip no terms and indexes, but its servers follow the terms and indexes that this
-// release has skipped. After a recovery by this release, an old voter of concord.4 stops only if its cluster has shown
-// no leader and its folder has nothing to lose. Stop the other old servers yourself. If both sides run concord.4, even
-// a cluster with a leader stops with ErrRemoved: keep its folders.
-//
-// Servers of concord.3 work too. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3 cannot start
-// from the folder of a Durable machine, or from a folder that Form, Recover or Move has changed. It forms no cluster at
-// the address of another cluster's dead member: Remove that member first.
+// All servers of a cluster run concord.7 or later. To come from an older release, stop all servers, and start them with
+// this one: their folders open. In the entries that a leader of concord.4 or earlier has written, the size of results
+// can decide whether a command is applied. So change results only after each server has applied a later command.
 package replica

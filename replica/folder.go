@@ -27,7 +27,7 @@ type folder struct {
 	opened  uint64 // the commands that a durable machine had at its Open
 }
 
-// record is what a server stores about itself. It takes the place of the promise in the log, which concord.3 ignores.
+// record is what a server stores about itself. It takes the place of the promise in the log.
 // Until it is first written, the log's identity is the ID.
 type record struct {
 	ID      raft.ID

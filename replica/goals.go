@@ -133,7 +133,7 @@ func (s *server) whyOrdersWait() string {
 func (s *server) reached(g goal) bool {
 	switch q := requestOf(g.call); {
 	case q.kind == addRequest:
-		// A voter that is down, or that runs concord.3, does not respond to the invitation.
+		// A voter that is down does not respond to the invitation.
 		silent := g.server == "" && s.now-g.begun >= s.cfg.Raft.ElectionTimeout
 		return slices.ContainsFunc(s.named(q.address), func(member raft.Server) bool {
 			return (member.ID == g.server || silent) && (member.Suffrage == raft.Voter || staysNonvoter(member.ID))

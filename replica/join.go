@@ -102,7 +102,7 @@ func (k *seeker) choose(now time.Duration, cluster string) (chosen bool) {
 }
 
 // accepts tells whether a server with an empty folder takes a message of Raft. A cluster learns this server's ID only
-// if it is asked for admission, or formed with it. But concord.3 admits without comparing names.
+// if it is asked for admission, or formed with it.
 func (s *server) accepts(m *raft.Message, sender addr) bool {
 	k, mine := &s.seeker, m.To == s.self.ID
 	switch {

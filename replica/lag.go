@@ -136,7 +136,7 @@ func (s *server) reportLag(lag time.Duration) {
 }
 
 // offer asks for a voter that is beyond the entry at which this machine is stuck, or else beyond three quarters of its
-// backlog. Voters of concord.4 compare only that index.
+// backlog.
 func (s *server) offer(lag time.Duration) {
 	if l := &s.lagging; l.takers == nil {
 		l.takers, l.offeredAt = map[raft.ID]taker{}, s.now

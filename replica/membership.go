@@ -75,7 +75,8 @@ func (s *server) change(kind raft.ChangeType, id raft.ID) {
 // than the last word of the member.
 func (s *server) admit(hello *control) {
 	st, ok := s.settled()
-	if _, member := st.Config.Server(hello.From); !ok || member || hello.sender == s.env.Self || !s.isMeant(hello) {
+	meant := cmp.Or(hello.Cluster, hello.Joins) == s.cluster()
+	if _, member := st.Config.Server(hello.From); !ok || member || hello.sender == s.env.Self || !meant {
 		return
 	}
 	i := slices.IndexFunc(st.Followers, func(f raft.FollowerStatus) bool { return s.directory.of(f.ID) == hello.sender })
@@ -88,18 +89,6 @@ func (s *server) admit(hello *control) {
 	case s.keepsQuorum(&st, st.Followers[i].ID):
 		s.change(raft.RemoveServer, st.Followers[i].ID)
 	}
-}
-
-// isMeant tells whether the sender of a hello wants to be in this cluster. A server of concord.3 says hello to any
-// cluster that sends to its address, so its Peers have to show that.
-func (s *server) isMeant(hello *control) bool {
-	if hello.Version > 0 || hello.Cluster != "" {
-		return cmp.Or(hello.Cluster, hello.Joins) == s.cluster()
-	}
-	return len(hello.Peers) == 0 && s.name() == "" || len(hello.Peers) > 0 && slices.Equal(hello.Peers, s.applied.Founders) ||
-		slices.ContainsFunc(hello.Peers, func(peer addr) bool {
-			return peer != hello.sender && len(s.directory.at(s.members(), peer)) > 0
-		})
 }
 
 // onConfig tells the servers that a new configuration no longer has.
@@ -132,7 +121,7 @@ func (s *server) onOrder(c *control) {
 	}
 }
 
-// maxAwaitedStabilization is the longest StabilizationTime that a removal waits for. Programs of concord.3 set a very
+// maxAwaitedStabilization is the longest StabilizationTime that a removal waits for. A program may set a very
 // long one to keep nonvoters.
 const maxAwaitedStabilization = time.Minute
 
@@ -210,7 +199,7 @@ func (s *server) pilot() {
 		}
 		if member.Suffrage == raft.Nonvoter {
 			staged = staged || !staysNonvoter(member.ID)
-		} else if slices.Contains(m.lost, member.ID) || staysNonvoter(member.ID) { // concord.3 promotes all
+		} else if slices.Contains(m.lost, member.ID) || staysNonvoter(member.ID) { // a stored configuration may have promoted it
 			demoted = member.ID
 		}
 	}

@@ -30,7 +30,7 @@ type control struct {
 	Type controlType
 	From raft.ID
 	To   raft.ID `json:",omitempty"`
-	// Version is controlVersion, and 0 from concord.3.
+	// Version is controlVersion.
 	Version int `json:",omitempty"`
 	// Name is that of the cluster that the sender is in, or looks for.
 	Name string `json:",omitempty"`
@@ -96,8 +96,7 @@ const (
 	transferControl  controlType = "transfer"  // to the leader
 )
 
-// newMessage begins a message. Only those of a server that has moved have its address, so concord.3 can read the
-// others.
+// newMessage begins a message. Only those of a server that has moved have its address.
 func (s *server) newMessage() []byte {
 	if s.env.Self == firstAddress(s.self.ID) {
 		return nil
@@ -158,10 +157,6 @@ func (s *server) sendControl(to addr, c control) {
 	if c.Type == statusControl {
 		c.Neighbours, c.Led = s.self.Neighbours, s.view.Leader == "" && s.now < s.succession.ledUntil
 	}
-	s.sendAsIs(to, c)
-}
-
-func (s *server) sendAsIs(to addr, c control) {
 	p, _ := json.Marshal(c) // it has only strings and numbers
 	s.env.SendOn(transport.Urgent, to, append(s.newMessage(), p...))
 }
@@ -238,9 +233,9 @@ func (s *server) onControl(moved addr, p []byte) error {
 		return err
 	case c.sender == "" || c.From == "":
 		return errors.New("it has no sender")
+	case c.Version < controlVersion:
+		return errors.New("its sender runs a release that is too old: upgrade that server")
 	case c.To != "" && c.To != s.self.ID || c.From == s.self.ID:
-	case c.Type == claimControl && slices.Contains(s.succession.strangers, c.From):
-		s.onStrangersClaim(&c)
 	case c.Type == helloControl && s.succeeds(c.Cluster, c.From):
 		s.sendControl(c.sender, s.replacement(c.Cluster, c.From))
 	case c.Type == helloControl && slices.Contains(s.backlog.removed, c.From):

@@ -93,7 +93,7 @@ func (w *watchedWriter) Write(p []byte) (int, error) {
 // header is what comes before the machine's bytes.
 type header struct {
 	ledger
-	// Sums are the checksums of the last results that have led to this state. concord.5 neither writes nor reads them.
+	// Sums are the checksums of the last results that have led to this state. Files of concord.5 have none.
 	Sums       []byte `json:",omitempty"`
 	checkpoint bool
 }

@@ -38,7 +38,6 @@ type succession struct {
 	// Until these times the cluster counts as led: by what this server has seen, and by what other members say.
 	ledUntil, vouchedUntil time.Duration
 	announceAt             time.Duration // when a leader next tells the members of its neighbours
-	strangers              []raft.ID     // have said that this server was removed, and were asked for their cluster
 }
 
 func remember[T comparable](list []T, item T) []T {
@@ -66,41 +65,21 @@ func (s *server) replacement(cluster string, to raft.ID) control {
 	return control{Type: replacedControl, To: to, Cluster: cluster, Successor: s.cluster(), Kept: s.applied.Kept}
 }
 
-// onPredecessor responds to a message of Raft from an old server. Earlier releases know only a removal, and obey it at
-// once. So they get one only if their cluster has shown no leader, and their folder has nothing to lose.
+// onPredecessor responds to a message of Raft from an old server.
 func (s *server) onPredecessor(m *raft.Message, sender addr) {
 	if m.Type == raft.MsgAppend || m.Type == raft.MsgSnapshot {
 		s.addNeighbours(m.Cluster)
 	}
-	c := s.replacement(m.Cluster, m.From)
-	lost := s.now-s.seeker.started >= s.timeouts(pollTimeouts) && !slices.Contains(s.self.Neighbours, m.Cluster)
-	campaigns := m.Type == raft.MsgPreVote || m.Type == raft.MsgVote
-	if lost && campaigns && c.Kept.covers(logEnd{m.Cluster, m.LastTerm, m.LastIndex}) {
-		c.Type = removedControl
-	}
-	s.sendControl(sender, c)
+	s.sendControl(sender, s.replacement(m.Cluster, m.From))
 }
 
-// onRemoved believes a member. A stranger may be a member that has joined since, or a successor of concord.4, which
-// sends the same message. Its claim will tell: each server responds to an inquiry that names no cluster.
+// onRemoved takes the news of a removal, or of a recovery.
 func (s *server) onRemoved(c *control) {
-	_, member := s.raft.Status().Config.Server(c.From)
 	switch {
 	case c.To != s.self.ID:
 	case s.cluster() != "" && c.Successor != "":
 		s.meetSuccessor(c.Successor, c.Kept, c.sender)
-	case s.cluster() == "" || member || c.Version == 0:
-		s.leave()
 	default:
-		s.succession.strangers = remember(s.succession.strangers, c.From)
-		s.sendAsIs(c.sender, control{Type: inquiryControl, From: s.self.ID, To: c.From, Version: controlVersion})
-	}
-}
-
-func (s *server) onStrangersClaim(c *control) {
-	if s.foreign(c.Cluster) {
-		s.meetSuccessor(c.Cluster, logEnd{}, c.sender)
-	} else {
 		s.leave()
 	}
 }

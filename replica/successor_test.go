@@ -35,22 +35,6 @@ func (s *scene) editControls(edit func(*control)) {
 	}
 }
 
-// asConcord4 makes a successor say what that release says.
-func asConcord4(c *control) {
-	if c.Successor != "" {
-		c.Type, c.Successor, c.Kept = removedControl, "", logEnd{}
-	}
-}
-
-// toConcord4 lets an old server understand only what that release does: a removal, which it obeys at once.
-func toConcord4(c *control) {
-	if c.Type == replacedControl {
-		c.Type = "unknown"
-	} else if c.Successor != "" {
-		c.Successor, c.Version = "", 0
-	}
-}
-
 func TestClusterWithALeaderOutlivesARecovery(t *testing.T) {
 	const long = patienceTimeouts + pollTimeouts + 5
 	scripts := map[string]func(*scene){}
@@ -67,20 +51,16 @@ func TestClusterWithALeaderOutlivesARecovery(t *testing.T) {
 			s.restart(long, s.a)
 		},
 	} {
-		for mix, edit := range map[string]func(*control){"": func(*control) {}, ", from concord.4": asConcord4,
-			", on concord.4": toConcord4} {
-			scripts[name+mix] = func(s *scene) {
-				s.editControls(edit)
-				s.down(s.c)
-				s.write(s.a, s.b)
-				trouble(s)
-				s.pass(pollTimeouts + 5)
-				s.write(s.a, s.b, s.c)
-				require.NotZero(s.t, s.logged(keepOneCluster))
-				s.backUp(s.a)
-				s.backUp(s.c)
-				s.write(s.enter("c", s.a))
-			}
+		scripts[name] = func(s *scene) {
+			s.down(s.c)
+			s.write(s.a, s.b)
+			trouble(s)
+			s.pass(pollTimeouts + 5)
+			s.write(s.a, s.b, s.c)
+			require.NotZero(s.t, s.logged(keepOneCluster))
+			s.backUp(s.a)
+			s.backUp(s.c)
+			s.write(s.enter("c", s.a))
 		}
 	}
 	playScenes(t, scripts)
@@ -114,16 +94,6 @@ func TestLostServersLearnOfARecovery(t *testing.T) {
 			s.loseQuorum()
 			s.requireStop(ErrRemoved, s.a)
 			s.write(s.enter("a", s.c))
-		},
-		"on concord.4": func(s *scene) {
-			s.editControls(toConcord4)
-			s.loseQuorum()
-			s.requireStop(ErrRemoved, s.a)
-		},
-		"from concord.4": func(s *scene) {
-			s.editControls(asConcord4)
-			s.loseQuorum(s.a)
-			s.requireStop(ErrReplaced, s.a)
 		},
 		"and continue the old cluster": func(s *scene) {
 			s.loseQuorum(s.a, s.b)

@@ -1,13 +1,12 @@
 package sim
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"concord/internal/textfile"
 )
 
 // Every possible failure of a run has a promise. The report explains it, and it decides the exit code.
@@ -18,7 +17,7 @@ func TestEveryFailureHasAPromise(t *testing.T) {
 	named := regexp.MustCompile(`\.(?:fail|verify|pending)\("([^"]+)"`)
 	used := map[string]bool{}
 	for _, file := range files {
-		source, err := textfile.Read(file)
+		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, m := range named.FindAllStringSubmatch(string(source), -1) {
 			used[m[1]] = true

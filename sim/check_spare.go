@@ -52,7 +52,6 @@ func (c *checkers) follows(e *raft.Entry) {
 		cmd = g.Command
 	}
 	conditions := invariants.Reader(s.read).Conditions(cmd)
-	unindexed := c.w.hooks.keepsMeshIndex != nil && c.w.hooks.keepsMeshIndex(cmd)
 	checkNode := c.expectSameNode(cmd)
 	s.disk.read, s.disk.written = s.disk.read[:0], s.disk.written[:0]
 	out, err := s.machine.Apply([]raft.Entry{*e})
@@ -78,17 +77,13 @@ func (c *checkers) follows(e *raft.Entry) {
 	} else if common.undoesWrites && slices.Contains(out.Topics, catalog.Topic{Kind: catalog.TopicLocks}) {
 		c.verify("locks", c.holders.Applied(s.read, cmd, c.w.Now()))
 	}
-	if err := c.compareResults(&out, unindexed); err != nil {
+	if err := c.compareResults(&out); err != nil {
 		c.verify("query results", fmt.Errorf("%w\nafter entry %d: %s", err, e.Index, invariants.Brief(cmd)))
 	}
 }
 
-func isOfMesh(q catalog.Query) bool {
-	return slices.ContainsFunc(catalog.Topics(q), func(t catalog.Topic) bool { return t.Kind == catalog.TopicMesh })
-}
-
 // compareResults compares the result of each query with that before the entry, and with that in the cache.
-func (c *checkers) compareResults(out *machine.Outcome, unindexed bool) error {
+func (c *checkers) compareResults(out *machine.Outcome) error {
 	s := c.spare
 	woken := s.watches.Touched(out.Topics)
 	for i := range s.results {
@@ -101,8 +96,7 @@ func (c *checkers) compareResults(out *machine.Outcome, unindexed bool) error {
 		if s.inputs[i] = append(s.inputs[i][:0], s.disk.read...); err != nil {
 			return err
 		}
-		changed, err := s.results[i].After(now, invariants.Effect{Failed: !out.Results[0].OK, Wakes: wakes,
-			MayKeepIndex: unindexed && isOfMesh(q)})
+		changed, err := s.results[i].After(now, invariants.Effect{Failed: !out.Results[0].OK, Wakes: wakes})
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/internal/textfile"
 	"concord/internal/tier"
 	"concord/sim/invariants"
 )
@@ -74,7 +73,7 @@ func TestGolden(t *testing.T) {
 	if *update {
 		require.NoError(t, os.WriteFile(goldenFile, []byte(strings.Join(lines, "")), 0o644))
 	}
-	file, err := textfile.Read(goldenFile)
+	file, err := os.ReadFile(goldenFile)
 	require.NoError(t, err)
 	want := slices.Collect(strings.Lines(string(file)))
 	var differ []string

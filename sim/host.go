@@ -81,7 +81,8 @@ type Host struct {
 
 	// A suite may change these settings. Each zero value means an ordinary host.
 	checks         map[string]local.CheckDefinition   // on its disk; nil: the disk keeps no checks
-	runs           release                            // of this life
+	level          uint8                              // node.Config.Level in this life
+	oldestLevel    uint8                              // likewise
 	crowd          *crowd                             // for which the client agents of this server stand
 	workerTime     func(*node.ReadTask) time.Duration // is added to a read; nil: reads need no worker
 	stragglesUntil time.Duration                      // its applier is slow until then
@@ -248,7 +249,7 @@ func (h *Host) boot() error {
 	if err != nil {
 		return err
 	}
-	h.configureRelease(&cfg, &found)
+	cfg.Level, cfg.OldestLevel = h.level, h.oldestLevel
 	if h.w.tune != nil {
 		h.w.tune(&cfg)
 	}

@@ -225,7 +225,6 @@ func (d *disk) written() {
 func (h *Host) Apply(t node.ApplyTask) {
 	if len(t.Entries) > 0 {
 		h.w.checks.committed(h, t.Entries)
-		t.Entries = h.skipRecords(t.Entries)
 	}
 	h.disk.applies = append(h.disk.applies, t)
 	h.disk.apply()

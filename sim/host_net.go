@@ -12,7 +12,6 @@ import (
 // Send hands an envelope to the virtual network.
 func (h *Host) Send(e transport.Envelope) {
 	if e.Class == transport.Raft {
-		h.hideLevel(&e)
 		for _, see := range h.w.hooks.onSend {
 			see(e.Payload)
 		}
@@ -53,10 +52,6 @@ func (h *Host) receive(e transport.Envelope) {
 	h.w.Trace.Bytes(e.Payload)
 	take := func() {
 		h.w.tracer.deliver(e.Payload)
-		if h.refusesUnknown(&e) {
-			return
-		}
-		h.skipCopy(&e)
 		h.receivesRequest(&e)
 		h.chargeMessage(&e)
 		h.onMessage(e)

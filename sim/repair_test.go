@@ -37,7 +37,7 @@ func TestInterruptedRepairs(t *testing.T) {
 		{Name: "bootstrap", Play: playRepair((*repairCluster).bootstrap), Shapes: interrupt.Foundings},
 		{Name: "restore", Play: playRepair((*repairCluster).restore, func(o *Options) { o.Restores = true })},
 		{Name: "recovery", Play: playRepair((*repairCluster).recoverQuorum, earlyFlush), Repeats: offlineWrite},
-		{Name: "upgrade-finish", Play: playRepair((*repairCluster).finishUpgrade, formerRelease)},
+		{Name: "upgrade-finish", Play: playRepair((*repairCluster).finishUpgrade, fromFormerRelease)},
 	})
 }
 
@@ -65,9 +65,9 @@ func TestInterruptionsFindAnElectionWithHalfALog(t *testing.T) {
 	}
 }
 
-func shortLog(o *Options)      { o.FlushBytes, o.TrailingLogs = 64, 1 }
-func earlyFlush(o *Options)    { o.FlushBytes = 512 }
-func formerRelease(o *Options) { o.Upgrade.From = level.Name(level.Concord3) }
+func shortLog(o *Options)          { o.FlushBytes, o.TrailingLogs = 64, 1 }
+func earlyFlush(o *Options)        { o.FlushBytes = 512 }
+func fromFormerRelease(o *Options) { o.Upgrade.From = formerRelease }
 
 // catchUp takes the disk of the first founder. A sole server cannot lose its own, so there a second one joins.
 func (c *repairCluster) catchUp() {

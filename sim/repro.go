@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"concord/internal/usertext"
 )
 
 // Repro is the content of a file for -repro. Shrink records a failing run in it. A person writes only Options.
@@ -34,19 +34,26 @@ func defaultOptions() Options {
 // maxReproBytes bounds a file. A recorded one has a few hundred KiB at most.
 const maxReproBytes = 16 << 20
 
+// recordsLevels matches a setting that saved runs of upgrades from concord.2 and concord.3 have, with one comma.
+var recordsLevels = regexp.MustCompile(`,\s*"records_levels"\s*:\s*\w+|"records_levels"\s*:\s*\w+\s*,?`)
+
 // ReadRepro reads the JSON form of a Repro. It refuses what is unknown or out of range, all at once.
 func ReadRepro(file io.Reader) (Repro, error) {
-	data, err := io.ReadAll(io.LimitReader(transform.NewReader(file, unicode.BOMOverride(transform.Nop)), maxReproBytes+1))
+	data, err := io.ReadAll(io.LimitReader(file, maxReproBytes+1))
 	if err != nil {
 		return Repro{}, err
 	}
 	if len(data) > maxReproBytes {
 		return Repro{}, fmt.Errorf("not a repro file: it has more than %d MiB", maxReproBytes>>20)
 	}
+	if data, err = usertext.Decode(data); err != nil {
+		return Repro{}, err
+	}
 	if syntax, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); bad {
 		line := 1 + bytes.Count(data[:max(0, syntax.Offset-1)], []byte("\n"))
 		return Repro{}, fmt.Errorf(`line %d is not JSON: %w: the shortest file is {"options": {}}`, line, syntax)
 	}
+	data = recordsLevels.ReplaceAll(data, nil)
 	r := Repro{Options: defaultOptions()}
 	given, err := decodeStrictly(data, &r)
 	if err != nil {

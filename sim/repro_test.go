@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/internal/tier"
 )
 
@@ -53,7 +53,7 @@ func TestReproRefuses(t *testing.T) {
 		`"swim_without": "0x80000000"`:                   "a number that is no set of rules",
 		`"quorums": "4/2"`:                               "needs more than 3 servers",
 		`"servers": 5, "quorums": "3/2"`:                 "options.quorums: raft:",
-		`"upgrade": {"from": "concord.5"}`:               "options.upgrade.from must be one of concord.2 to concord.4",
+		`"upgrade": {"from": "concord.9"}`:               "options.upgrade.from must be concord.7",
 		`"preset": "upgrade", "clusters": true`:          "options.upgrade cannot be combined",
 		`"floods": [{"writers": 1}]`:                     "set cpu.entry_ns and cpu.entry_kib_ns",
 		`"floods": [{"host": 3}]`:                        "options.floods[0].host must be 0 to 2, not 3",
@@ -126,7 +126,7 @@ func TestReproDefaults(t *testing.T) {
 
 func TestTheManualsRunHolds(t *testing.T) {
 	t.Parallel()
-	manual, err := textfile.Read("../docs/runs.md")
+	manual, err := os.ReadFile("../docs/runs.md")
 	require.NoError(t, err)
 	r, err := ReadRepro(strings.NewReader(strings.TrimPrefix(strings.Split(string(manual), "```")[1], "json")))
 	require.NoError(t, err)
@@ -150,7 +150,7 @@ func TestFlexibleQuorumsHold(t *testing.T) {
 
 func TestReproOfTheRelease(t *testing.T) {
 	t.Parallel()
-	data, err := textfile.Read("testdata/released-repro.json")
+	data, err := os.ReadFile("testdata/released-repro.json")
 	require.NoError(t, err)
 	var want Repro
 	require.NoError(t, json.Unmarshal(data, &want))
@@ -223,7 +223,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"stranded_leader": {"", `liveness_ns="1s" duration_ns="5s" servers=5`},
 		"network.thin":    {"2", thin}, "network.bandwidth": {"20000", thin},
 		"remote.agents": {"", remote}, "remote.clients": {"", remote}, "remote.abroad": {"", remote},
-		"upgrade.from": {`"concord.3"`, ""}, "upgrade.records_levels": {"", `upgrade.from="concord.3"`},
+		"upgrade.from":      {`"concord.7"`, ""},
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
 		"faults.disk_loss":    {`"minority"`, `schedule=[{"kind":"power-loss"},{"kind":"wipe","at_ns":"10ms"}]`},
 		"locks":               {"", "restores=true"},
@@ -245,7 +245,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		}
 		return Run(o, nil).Hash, nil
 	}
-	manual, err := textfile.Read("../docs/runs.md")
+	manual, err := os.ReadFile("../docs/runs.md")
 	require.NoError(t, err)
 	plain, err := hash("")
 	require.NoError(t, err)
@@ -294,5 +294,15 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 				require.NotEqual(t, plain, alone, "without %s it must cause a warning", s.needs)
 			}
 		})
+	}
+}
+
+func TestASavedUpgradeFromAnOlderReleaseOpens(t *testing.T) {
+	t.Parallel()
+	for _, upgrade := range []string{`{"from": "concord.4"}`, `{"from": "concord.2", "records_levels": true}`,
+		`{"records_levels": false, "from": "concord.3"}`} {
+		r, err := ReadRepro(strings.NewReader(`{"options": {"upgrade": ` + upgrade + `}}`))
+		require.NoError(t, err, upgrade)
+		require.Contains(t, upgrade, `"from": "`+r.Options.Upgrade.From+`"`)
 	}
 }

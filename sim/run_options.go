@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"regexp"
-	"strings"
 	"time"
+
+	"concord/internal/escape"
 
 	"concord/raft"
 	"concord/swim"
@@ -88,7 +88,7 @@ type Options struct {
 	Turnover bool `json:"turnover,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.
 	Clusters bool `json:"clusters,omitempty"`
-	// Upgrade lets an earlier release found the cluster, if it names one.
+	// Upgrade lets the last release found the cluster, if it names one.
 	Upgrade Upgrade `json:"upgrade,omitzero"`
 	// Remote is a second datacenter, if it has servers.
 	Remote Remote `json:"remote,omitzero"`
@@ -197,10 +197,8 @@ type Fleet struct {
 
 // Upgrade describes the release that the servers have at first. Only the workloads that expect refusals run.
 type Upgrade struct {
-	// From is its name, such as "concord.3".
+	// From is its name: "concord.7".
 	From string `json:"from"`
-	// RecordsLevels lets it tell and record format levels, as concord.4 always does.
-	RecordsLevels bool `json:"records_levels,omitempty"`
 }
 
 // Remote is the second of two datacenters, connected by a WAN pool of the servers of both.
@@ -234,21 +232,12 @@ func (o Options) Replay() string {
 	drawn.Set, drawn.Without = o.Set, o.Without
 	switch {
 	case o.File != "":
-		return "go run ./cmd/sim -repro=" + shellWord(o.File)
+		return "go run ./cmd/sim -repro=" + escape.Shell(o.File)
 	case err != nil || !reflect.DeepEqual(o, drawn):
 		data, _ := json.Marshal(Repro{Options: o, Runs: 1}) // all its types can be written
-		return fmt.Sprintf("echo %s | go run ./cmd/sim -repro=/dev/stdin", shellWord(string(data)))
+		return fmt.Sprintf("echo %s | go run ./cmd/sim -repro=/dev/stdin", escape.Shell(string(data)))
 	case o.Preset == "swarm":
 		return fmt.Sprintf("go test ./sim -seed=%d%s", o.Seed, o.Variant().Flags())
 	}
 	return fmt.Sprintf("go test ./sim -preset=%s -seed=%d%s", o.Preset, o.Seed, o.Variant().Flags())
-}
-
-var plainWord = regexp.MustCompile(`^[\w./-]+$`)
-
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

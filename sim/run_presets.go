@@ -68,7 +68,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	procedures writes that are no commands lose their responses, and wait in paused servers
 //	late     messages of Raft come late or twice, and leases are wrong
 //	ailing   one server at a time is half alive, and reads, ages and the failure tolerance must stay true
-//	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
+//	upgrade  the last release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
 //	fleet    thousands of client agents keep the servers busy, which must carry them again after an outage
 //	upkeep   records of all kinds change, work is refused, and leaders and agents must complete it in time

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/internal/tier"
 )
 
@@ -63,7 +62,7 @@ func formatHealth(cells map[healthCell]string) string {
 }
 
 func recordedHealth(t *testing.T) map[healthCell]string {
-	text, err := textfile.Read(healthFile)
+	text, err := os.ReadFile(healthFile)
 	require.NoError(t, err)
 	rows := map[string][]string{}
 	for line := range strings.Lines(string(text)) {

@@ -17,7 +17,7 @@ import (
 // Workloads: clients read nine lists through client agents, in all modes and with tokens whose rules change. A writer
 // changes the lists.
 //
-// Faults: none of its own. The preset has restores, rebuilt clusters and servers of earlier releases.
+// Faults: none of its own. The preset has restores, rebuilt clusters and servers of the last release.
 //
 // Checks: whenever a server reads a list, the checker also reads it whole from the store, past all caches. By "copies",
 // each result at an agent must equal one of these whole lists, byte for byte, with its index and epoch, for the same

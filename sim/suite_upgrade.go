@@ -14,7 +14,7 @@ import (
 //
 // Promise: each server can read the log, only an operator's finish ends the rollback, and the status says whether it has.
 //
-// Workloads: one of concord.2 to concord.4 founds the cluster. A client uses the features of each release all the time,
+// Workloads: the former release founds the cluster. A client uses the features of both releases all the time,
 // and an operator watches the status. The other workloads know that a cluster may refuse what needs a later release.
 //
 // Faults are the operator's steps. The preset has them among crashes, partitions, late messages and restores, and a
@@ -30,26 +30,23 @@ import (
 // not from what a server believes:
 //   - upgrade: no entry is above the former release's level before the entry that finishes the upgrade. That entry
 //     needs a request that has not failed, and a request succeeds only after it. Each server of the configuration, up
-//     or down, can read the log. A write has an idempotency key only if each voter has had a release that keeps keys.
+//     or down, can read the log.
 //   - upgrade status: the leader's status promises no rollback that the log has ended. A follower's status denies no
 //     rollback that is possible.
 //   - upgrade progress: after the faults, the cluster accepts the former release's features within 20 seconds, as it is
 //     and with all servers upgraded. Then the finish succeeds, and so does every feature.
 //
-// A server of the former release is this release's node with a lower Config.Level. In three of four seeds its host also
-// hides what releases before concord.4 lack (host_release.go). So the suite tests the gate, and not the code of earlier
-// releases. It has one datacenter, so replication and peering do not meet the gate.
+// A server of the former release is this release's node with a lower Config.Level. So the suite tests the gate, and not
+// the code of that release. It has one datacenter, so replication and peering do not meet the gate.
 var upgradeSuite = &suite{
 	key:       "upgrade.from",
 	workloads: []workload{clients, watchers, pastUsers, {make: useRecorders}, {make: upgradeActors}, listUsers},
 	faults:    upgradeFaultKinds,
 	refuses:   []string{"clusters", "liveness_ns", "remote.servers"},
-	settings:  []string{"upgrade.records_levels"},
 	uses:      []string{"restores"},
 	validate:  Options.validateUpgrade,
 	requires: func(o Options) []requirement {
-		return []requirement{{[]string{"rebuild"}, "upgrade off", o.Upgrade.From == ""},
-			{[]string{"upgrade.records_levels"}, "an upgrade.from before concord.4", level.Named(o.Upgrade.From) < level.Concord4}}
+		return []requirement{{[]string{"rebuild"}, "upgrade off", o.Upgrade.From == ""}}
 	},
 	setUp: setUpUpgrade,
 	promises: map[string]promise{
@@ -62,10 +59,16 @@ var upgradeSuite = &suite{
 	},
 }
 
+// formerLevel is what the servers of the former release claim. It is always below this release's level, because an
+// upgrade between two releases of one format would not meet the gate.
+const formerLevel = level.Newest - 1
+
+// formerRelease is the one release that a run upgrades from. Saved runs may name an older one, and mean the same.
+var formerRelease = level.Name(level.Required)
+
 func (o Options) validateUpgrade() error {
-	if from := level.Named(o.Upgrade.From); o.Upgrade.From != "" && (from < level.Concord2 || from > level.Concord4) {
-		return fmt.Errorf("options.upgrade.from must be one of %s to %s, not %.40q", level.Name(level.Concord2),
-			level.Name(level.Concord4), o.Upgrade.From)
+	if from := o.Upgrade.From; from != "" && from != formerRelease && !level.Before(from, formerRelease) {
+		return fmt.Errorf("options.upgrade.from must be %s, not %.40q", formerRelease, from)
 	}
 	return nil
 }
@@ -74,13 +77,7 @@ func (o Options) validateUpgrade() error {
 func upgrading(seed uint64) Options {
 	r := prng.New(seed).Fork("options/upgrade")
 	o := base("upgrade", seed, r)
-	o.Upgrade = Upgrade{From: level.Name(level.Concord2), RecordsLevels: r.Chance(1, 4)}
-	if r.Chance(1, 2) {
-		o.Upgrade.From = level.Name(level.Concord3)
-	}
-	if r.Fork("last release").Chance(1, 4) {
-		o.Upgrade.From = level.Name(level.Concord4)
-	}
+	o.Upgrade.From = formerRelease
 	o.Agents, o.Clients, o.Watchers, o.Think = r.IntN(2), 2, r.IntN(2), 400*ms
 	o.Duration, o.ChunkBytes = r.Duration(12*second, 20*second), 2048<<r.IntN(5)
 	o.ACLs, o.Restores, o.Faults.LossPercent = r.Chance(1, 4), r.Chance(1, 5), r.Uint64N(20)
@@ -115,22 +112,19 @@ func upgrading(seed uint64) Options {
 type upgrade struct {
 	*invariants.Upgrade
 	w           *World
-	former      uint8
-	formerTerms map[uint64]bool // whose leader had a release that records no levels
-	onFinishing func()          // is called once, when a leader first sends the entry that finishes the upgrade
+	onFinishing func() // is called once, when a leader first sends the entry that finishes the upgrade
 }
 
 func (w *World) upgrade() *upgrade { return stateOf[upgrade](w) }
 
 func setUpUpgrade(w *World) {
-	u, former := w.upgrade(), level.Named(w.Options.Upgrade.From)
-	*u = upgrade{Upgrade: invariants.NewUpgrade(former), w: w, former: former, formerTerms: map[uint64]bool{}}
+	u := w.upgrade()
+	*u = upgrade{Upgrade: invariants.NewUpgrade(formerLevel), w: w}
 	w.conditions = append(w.conditions, u.upgradeStragglers)
 	w.hooks.beforeBoot.add(u.boots)
 	w.hooks.onElected.add(u.elected)
 	w.hooks.onSend.add(u.sending)
 	w.hooks.onEntry.add(u.committed)
-	w.hooks.keepsMeshIndex = u.replacesGatewayBeforeFinish
 }
 
 // boots gives a server the release that is installed on its host.
@@ -141,18 +135,16 @@ func (u *upgrade) boots(h *Host) {
 	if u.Runs(h.raftID()) == 0 {
 		u.Installed(h.raftID(), u.ofNewServer(h))
 	}
-	has := u.Runs(h.raftID())
-	h.runs = release{level: has, formerTerms: u.formerTerms,
-		predatesLevels: has < level.Concord4 && !u.w.Options.Upgrade.RecordsLevels}
+	h.level, h.oldestLevel = u.Runs(h.raftID()), formerLevel
 }
 
 // ofNewServer is the release of a server with a new ID. The founders have the former release, and later servers
 // have either release.
 func (u *upgrade) ofNewServer(h *Host) uint8 {
 	if h.generation == 1 {
-		return u.former
+		return formerLevel
 	}
-	has := u.former
+	has := uint8(formerLevel)
 	if u.w.nemesis.over || h.rng.Chance(1, 2) {
 		has = level.Newest
 	}

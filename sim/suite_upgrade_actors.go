@@ -9,6 +9,7 @@ import (
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/catalog/level"
+	"concord/internal/field"
 	"concord/wire"
 )
 
@@ -41,15 +42,15 @@ func (x *upgrader) next() {
 
 func (x *upgrader) rest() {
 	w, u := x.w, x.w.upgrade()
-	if former := u.running(u.former); len(former) > 0 {
-		x.requireFeatures(u.former)
+	if former := u.running(formerLevel); len(former) > 0 {
+		x.requireFeatures(formerLevel)
 		for _, h := range former {
 			u.install(h, level.Newest)
 			h.restart()
 			w.RunUntil(w.Now() + second)
 		}
 	}
-	x.requireFeatures(u.former)
+	x.requireFeatures(formerLevel)
 	x.require("the finish", func(done func(*wire.Response)) { u.finish(w.hosts[0], done) })
 	x.requireFeatures(level.Newest)
 }
@@ -112,20 +113,19 @@ type featureUser struct {
 	written  uint64 // the index of its last write
 }
 
-// draw leaves some features unused for a while. Otherwise the data would always have the former release's level before
-// the first server is upgraded.
+// draw leaves some features unused for a while, so that the first use of each meets any phase of the upgrade.
 func (x *featureUser) draw() []feature {
 	type steps = []func() *wire.Request
 	all := []feature{
-		{name: "a named port", needs: level.Concord2, steps: steps{x.namedPort}},
-		{name: "a request limit", needs: level.Concord3, steps: steps{x.requestLimit}},
-		{name: "an idempotency key", needs: level.Concord3, steps: steps{x.keyedWrite}},
+		{name: "a named port", needs: formerLevel, steps: steps{x.namedPort}},
+		{name: "a request limit", needs: formerLevel, steps: steps{x.requestLimit}},
+		{name: "an idempotency key", needs: formerLevel, steps: steps{x.keyedWrite}},
+		{name: "a command of the new format", needs: level.Newest, steps: steps{x.newFormat}},
 	}
 	if x.w.Options.History {
-		all = append(all, feature{name: "a large write", needs: level.Oldest, steps: steps{x.overwrite}},
-			feature{name: "the history's entry", needs: level.Concord3, steps: steps{x.smallHistory}},
-			feature{name: "a forced revert", needs: level.Concord4,
-				steps: steps{x.smallHistory, x.create, x.forcedRevert}})
+		all = append(all, feature{name: "a large write", needs: formerLevel, steps: steps{x.overwrite}},
+			feature{name: "the history's entry", needs: formerLevel, steps: steps{x.smallHistory}},
+			feature{name: "a forced revert", needs: formerLevel, steps: steps{x.smallHistory, x.create, x.forcedRevert}})
 	}
 	for i := range all {
 		if x.rng.Chance(1, 2) {
@@ -168,6 +168,15 @@ func (x *featureUser) use(steps []func() *wire.Request, done func(*wire.Response
 func (x *featureUser) namedPort() *wire.Request {
 	return byOperator(&catalog.Register{Node: "ext", Address: "192.0.2.1", Service: &catalog.NodeService{ID: "ports",
 		Service: "ports", Ports: catalog.Ports{{Name: "http", Port: 80, Default: true}}}})
+}
+
+// newFormat is a command that is marked as having a field of this release's level.
+func (x *featureUser) newFormat() *wire.Request {
+	cmd := &catalog.Register{Node: "ext", Address: "192.0.2.1"}
+	req, w := byOperator(cmd), field.Writer(field.Wire, []byte{wire.Version})
+	w.Record(&catalog.AnyCommand{Command: cmd, Needs: level.Newest})
+	req.Command = w.Written()
+	return req
 }
 
 func (x *featureUser) requestLimit() *wire.Request {

@@ -2,9 +2,7 @@ package sim
 
 import (
 	"fmt"
-	"strings"
 
-	"concord/catalog"
 	"concord/catalog/level"
 	"concord/internal/prng"
 	"concord/raft"
@@ -29,22 +27,12 @@ func (u *upgrade) phase() string {
 }
 
 // elected sees each new leader.
-func (u *upgrade) elected(h *Host, term uint64) {
-	u.formerTerms[term] = h.runs.predatesLevels
+func (u *upgrade) elected(h *Host, _ uint64) {
 	u.cover("a leader of " + u.nameOf(u.Runs(h.raftID())))
 }
 
 // committed sees each entry that a server is about to apply.
-func (u *upgrade) committed(e *raft.Entry) {
-	if u.formerTerms[e.Term] && wire.IsLevels(e.Data) { // see skipRecords
-		e = &raft.Entry{Index: e.Index, Type: raft.EntryNoop}
-	}
-	before := u.Stored()
-	u.w.checks.verify("upgrade", u.Committed(e))
-	if now := u.Stored(); now > before && now <= u.former && !wire.IsLevels(e.Data) && !u.formerTerms[e.Term] {
-		u.cover("this release writes above the stored level, within that of the former one")
-	}
-}
+func (u *upgrade) committed(e *raft.Entry) { u.w.checks.verify("upgrade", u.Committed(e)) }
 
 // anyUpgraded is an agent of this release that is up, or nil. Client agents have this release from the start.
 func (u *upgrade) anyUpgraded(r *prng.Rand) *Host {
@@ -107,20 +95,4 @@ func (u *upgrade) statusOfServer(h *Host, done func()) {
 		}
 		done()
 	})
-}
-
-// replacesGatewayBeforeFinish tells whether a command is about to give a gateway's ID to an instance of another kind,
-// while servers must still store what concord.4 stores. The upgrade guide says that the mesh's lists then keep their
-// index. Only the committed log tells, because a request to finish may have been lost.
-func (u *upgrade) replacesGatewayBeforeFinish(cmd catalog.Command) bool {
-	r, _ := cmd.(*catalog.Register)
-	if u.Stored() >= catalog.SinceReplacements || r == nil || r.Service == nil {
-		return false
-	}
-	node := readNow[*catalog.NodeServices](u.w.checks.spare.machine, &catalog.NodeServicesQuery{Node: r.Node})
-	if node == nil {
-		return false
-	}
-	old := node.Services[r.Service.ID]
-	return old != nil && strings.HasSuffix(old.Kind, "-gateway") && old.Kind != r.Service.Kind
 }

@@ -21,12 +21,12 @@ var upgradeFaultKinds = []faultKind{
 }
 
 func (n *nemesis) upgrade(r *prng.Rand) string {
-	return n.changeRelease(r, n.w.upgrade().former, level.Newest)
+	return n.changeRelease(r, formerLevel, level.Newest)
 }
 
 // upgradeAll stops all servers, and starts them with this release.
 func (n *nemesis) upgradeAll(r *prng.Rand) string {
-	former := n.w.upgrade().running(n.w.upgrade().former)
+	former := n.w.upgrade().running(formerLevel)
 	if len(former) == 0 {
 		return ""
 	}
@@ -41,7 +41,7 @@ func (n *nemesis) rollBack(r *prng.Rand) string {
 	if !n.w.upgrade().MayRollBack() { // `upgrade finish` ends the promise of a rollback
 		return ""
 	}
-	return n.changeRelease(r, level.Newest, n.w.upgrade().former)
+	return n.changeRelease(r, level.Newest, formerLevel)
 }
 
 // changeRelease takes any server that has the release from, and gives it the release to. A server that is down stays
@@ -111,7 +111,7 @@ func (u *upgrade) sending(payload []byte) {
 	m, _ := wire.DecodeRaft(payload) // its receiver would complain
 	if slices.ContainsFunc(m.Entries, func(e raft.Entry) bool {
 		record, err := wire.DecodeLevels(e.Data)
-		return err == nil && record.Final && record.Allowed > u.former
+		return err == nil && record.Final && record.Allowed > formerLevel
 	}) {
 		strike := u.onFinishing
 		u.onFinishing = nil

@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -14,8 +15,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"concord/internal/textfile"
 )
 
 func isOfSuite(file string) bool { return strings.HasPrefix(file, "suite_") }
@@ -32,7 +31,7 @@ func readSources(t *testing.T) map[string]string {
 	sources := map[string]string{}
 	for _, name := range names {
 		if !strings.HasSuffix(name, "_test.go") {
-			text, err := textfile.Read(name)
+			text, err := os.ReadFile(name)
 			require.NoError(t, err)
 			sources[name] = string(text)
 		}

@@ -15,12 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/need"
-	"concord/internal/textfile"
 )
 
 // exampleSuite returns the files that docs/extending.md writes or changes for its suite, and the command that runs it.
 func exampleSuite(t *testing.T) (files map[string]string, command string) {
-	page, err := textfile.Read("../docs/extending.md")
+	page, err := os.ReadFile("../docs/extending.md")
 	require.NoError(t, err)
 	parts := regexp.MustCompile("(?s)## A suite of the simulator\n.*?(suite_\\w+.go).*?```go\n(.*?)```.*?" +
 		"```patch(\n.*?)\n```.*?\n    (go test [^\n]+)").FindStringSubmatch(string(page))
@@ -28,7 +27,7 @@ func exampleSuite(t *testing.T) (files map[string]string, command string) {
 	files = map[string]string{"sim/" + parts[1]: parts[2]}
 	for _, patch := range strings.Split(parts[3], "\n--- ")[1:] {
 		name, hunks, _ := strings.Cut(patch, "\n")
-		text, err := textfile.Read("../" + name)
+		text, err := os.ReadFile("../" + name)
 		require.NoError(t, err)
 		files[name] = string(text)
 		for hunk := range strings.SplitSeq(hunks, "\n@@\n") { // each adds lines before one that the file has

@@ -3,19 +3,18 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"concord/internal/textfile"
 )
 
 // turnOn has the setting that turns a suite on, unless that is "true", and what else the suite needs to have an effect.
 var turnOn = map[string]struct{ value, beside string }{
-	"upgrade.from": {`"concord.4"`, ""},
+	"upgrade.from": {`"concord.7"`, ""},
 	"fleet.size":   {"10000", "agents=10"},
 	"floods":       {`[{"writers":2}]`, `cpu.entry_ns="4ms" cpu.entry_kib_ns="1ms"`},
 	"foreign":      {"4", ""},
@@ -136,7 +135,7 @@ func TestAFaultWithoutItsSuiteFindsNoVictim(t *testing.T) {
 
 func TestEachSuiteIsDescribed(t *testing.T) {
 	t.Parallel()
-	design, err := textfile.Read("DESIGN.md")
+	design, err := os.ReadFile("DESIGN.md")
 	require.NoError(t, err)
 	heads := suiteHeads(t)
 	require.Len(t, heads, len(suites), "each file suite_NAME.go declares a suite of the table")

@@ -45,8 +45,6 @@ type hooks struct {
 
 	// carriesOut reports whether the suite has taken a task in place of the CA.
 	carriesOut func(*Host, node.CertifyTask) bool
-	// keepsMeshIndex tells whether a command may change the mesh's lists without raising their index.
-	keepsMeshIndex func(catalog.Command) bool
 	// grace is how much longer than Options.Settle an actor may miss news.
 	grace func() time.Duration
 }

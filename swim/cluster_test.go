@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/internal/tier"
 	"concord/swim/internal/guard"
 )
@@ -26,7 +25,7 @@ func golden(t *testing.T, name, got string) {
 	if *rewrite {
 		require.NoError(t, os.WriteFile(path, []byte(got), 0o644))
 	}
-	want, err := textfile.Read(path)
+	want, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, string(want), got, "run the test with -rewrite if the change is meant")
 }

@@ -237,7 +237,7 @@ func (d *identity) challenge(u *Update) {
 // pingRival uses a stream, because that ack piggybacks nothing: this member must not learn of a node that it rejects.
 // It dials the claimed address, even while it handles a request over a connection from there.
 //
-// Earlier releases ignore TargetID, but they show their own claim to a sender of their name. So From is the rival's.
+// A member shows its own claim to a sender of its name. So From is the rival's.
 func (d *identity) pingRival() {
 	d.timers.Set(timerRival, d.now+max(d.cfg.ProbeInterval/2, d.cfg.ProbeTimeout))
 	r := d.rival.claim
@@ -256,7 +256,7 @@ func (d *identity) intercepts(p *Packet, stream bool, c claimant) bool {
 			d.rivalGone(true, c)
 		}
 		return true
-	case m.Join: // An earlier release also challenges its ID in other scopes, and would stop after an ack.
+	case m.Join: // An ID in another scope has no rival here.
 		return otherID || !d.cfg.sameScope(m.From, own.Name)
 	case otherID && m.Target == own.Name: // Silence would prove a forged claim that this name has left with another ID.
 		d.net.respond(p, stream, Message{Type: MsgNack, Seq: m.Seq, From: own.Name}, own)

@@ -6,7 +6,7 @@ import "slices"
 // claim, by which the receiver can refuse another pool. Neither side learns of a member from it: retry.go decides
 // whether a push/pull follows.
 //
-// It has the form of a push/pull of one bucket, so earlier releases respond too, over the same connection.
+// It has the form of a push/pull of one bucket, so the reply takes the same connection.
 
 // seqKnock marks a knock in Message.Seq, which the reply repeats.
 const seqKnock = 1 << 61

@@ -62,7 +62,7 @@ func TestLifeguardSwitchedOff(t *testing.T) {
 	})
 	t.Run("buddy", func(t *testing.T) {
 		t.Parallel()
-		for _, without := range []Lifeguard{0, Buddy} {
+		for _, without := range []Rules{0, Buddy} {
 			n := solo(t, Config{Without: without})
 			heard(n, 0, aliveClaim(2, 1), claimOf(2, StateSuspect, 1))
 			unjudged(n).net.queue.clear()

@@ -133,7 +133,7 @@ func (v *prover) inquire(q inquiry, m *member, press bool) {
 }
 
 // askWitnesses repeats an inquiry as a ping-req that carries the claim, so that one broken link does not block it. A
-// witness shows the claim to the member, and returns the ack with its correction. Older releases ignore the request.
+// witness shows the claim to the member, and returns the ack with its correction.
 func (v *prover) askWitnesses(q *inquiry, m *member) {
 	req := v.pingReq(m.claim.Name, q.claim.Addr, q.seq)
 	req.TargetID, req.Members = q.claim.ID, []*Update{m.statement(v.now)}

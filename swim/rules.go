@@ -10,9 +10,6 @@ import (
 // rules.
 type Rules uint32
 
-// Lifeguard is the former name of Rules.
-type Lifeguard = Rules
-
 const (
 	// LocalHealth makes a slow member probe more slowly (Lifeguard section IV-A).
 	LocalHealth Rules = 1 << iota

@@ -1,16 +1,14 @@
 // Follows the records of the history that a page shows. The page's stream tells when there are new ones, and a short
 // request gets them with the headers that say what is missing. So a page holds only one connection.
 import { respond, within } from "./api.js";
-import { askUpgrade } from "./upgrade.js";
 import { pause, seen } from "./stream.js";
 
 /**
  * A Feed has the newest records of a selection, newest first. `more`: there are older ones. `complete` is the time
  * since which none has expired. `last` is the index up to which it has all; 0: it has to begin anew.
- * `upgrade` is read once if the history is off, because enabling it may have to wait for the end of an upgrade.
  * `rung` counts the stream's events since the last update. Until the time `polls`, the feed does without the stream.
  * @typedef {{rung: number, polls: number, selection: string, records?: any[], more?: boolean, complete?: string,
- *   filtered?: boolean, last: number, paused?: boolean, problem?: any, upgrade?: any, stop: AbortController,
+ *   filtered?: boolean, last: number, paused?: boolean, problem?: any, stop: AbortController,
  *   end: AbortSignal}} Feed
  */
 
@@ -72,7 +70,6 @@ async function follow(view, f, wait) {
       f.problem = e;
       f.last = 0;
       if (e.status === 403 || e.status === 410) f.records = undefined;
-      if (e.status === 410 && f.upgrade === undefined) f.upgrade = await askUpgrade(view.route.dc);
     }
     view.draw();
     await pause(calm / 2, f.end);

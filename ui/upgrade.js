@@ -1,20 +1,17 @@
 // How far the upgrade of a datacenter is, and whether its servers can still be rolled back.
-import { ask, within } from "./api.js";
+import { within } from "./api.js";
 import { h, table } from "./dom.js";
 import { home } from "./route.js";
 
 /** upgradeOf is the path of a datacenter's status. The gossip pool has the releases of the client agents. */
 export const upgradeOf = dc => within("/v1/operator/upgrade?servers-only", dc);
 
-/** askUpgrade returns the status, or null if the token or the agent cannot tell it. */
-export const askUpgrade = dc => ask("GET", upgradeOf(dc)).catch(() => null);
-
 const finish = ({ Datacenter: dc }) =>
   h("code", {}, "concord operator upgrade finish" + (dc === home.datacenter ? "" : " -datacenter=" + dc));
 
 /** rollback says whether one is possible, and how to end it. */
 export function rollback(u) {
-  if (u.Phase === "unknown") return "The data format is unknown: servers before concord.4 do not tell it.";
+  if (u.Phase === "unknown") return "The data format is unknown, because the servers have not formed a cluster.";
   if (!u.RollbackTo) return `The data has the format of ${u.Format}, so no server can run a release before that.`;
   return [
     `The upgrade to ${u.Target} is not finished: the servers can still be rolled back to ${u.RollbackTo}. `,
@@ -22,13 +19,6 @@ export function rollback(u) {
     finish(u),
   ];
 }
-
-/** finishFirst precedes advice that needs the format of a release, by its number. It is false if nothing has to. */
-export const finishFirst = (u, needs) =>
-  Number(u?.RollbackTo.split(".")[1]) < needs && [
-    `First finish the upgrade, which ends the rollback to ${u.RollbackTo}: `,
-    finish(u),
-  ];
 
 /** releases shows the status. It lists the servers only while that tells more than the sentence. */
 export function releases(u) {

@@ -69,9 +69,6 @@ func DecodeCommand(p []byte) (catalog.Command, error) {
 	return w.command.Command, nil
 }
 
-// NoHistoryYet begins the refusal of a query about the history during an upgrade.
-const NoHistoryYet = "History is off"
-
 // CutOrigin undoes Entry.SetOrigin. Any other entry of the log is returned as it is. The command aliases the entry.
 func CutOrigin(entry []byte) (catalog.Origin, []byte) {
 	r := codec.Begin(entry)

@@ -20,7 +20,7 @@ func EffectOf(p Procedure) Effect {
 	switch p.(type) {
 	case *RaftConfiguration, *RaftConfigurationHere, *Peers, *AutopilotHealth, *UpgradeStatus, *UpgradeStatusHere,
 		*Datacenters, *CoordinateDatacenters, *ListAllKeys, *Clients, *TryAuthMethod, *ReplicationStatus, *WhoAreYou,
-		*PeerLinks, *FindWrite:
+		*PeerLinks:
 		return ReadOnly
 	case *SignLeaf, *SignAuthority: // The servers keep no record of a certificate.
 		return ReadOnly
@@ -62,12 +62,3 @@ func (r *Request) Once() bool {
 
 // Logged tells that the request ends in an entry of the log, so it can have an ID.
 func (r *Request) Logged() bool { return r.effect() == Recognized }
-
-// FormerlyRead tells that concord.4 and the releases before it take this write for a read.
-func (r *Request) FormerlyRead() bool {
-	switch r.Procedure.(type) {
-	case *FireEvent, *FinishUpgrade:
-		return false
-	}
-	return r.effect() == SentOnce && !r.Write.HasID()
-}

@@ -114,8 +114,7 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 		q.Procedure = draw(t, genProcedure)
 	}
 	if q.Read == nil && (q.Procedure == nil || q.Logged()) && draw(t, genBool) {
-		q.Write = Write{ID: WriteID{1, draw(t, rapid.Byte())}, Age: genSeconds(t), Key: draw(t, genOptional(genKey)),
-			OtherID: WriteID{draw(t, rapid.Byte())}}
+		q.Write = Write{ID: WriteID{1, draw(t, rapid.Byte())}, Age: genSeconds(t), Key: draw(t, genOptional(genKey))}
 	}
 	return q
 })

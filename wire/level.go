@@ -16,15 +16,3 @@ func (r *Request) Level() uint8 {
 	}
 	return level.OfCommand(CommandKind(r.Command))
 }
-
-// SenderLevel is the format level that a reply to WhoAreYou shows. Releases before concord.4 tell none, but concord.3
-// names its cluster. The two before it look alike, and count as concord.2.
-func (r *Reply) SenderLevel() uint8 {
-	switch {
-	case r.Level != 0:
-		return r.Level
-	case r.Cluster != "":
-		return level.Concord3
-	}
-	return level.Concord2
-}

@@ -12,7 +12,7 @@ import (
 func TestEveryProcedureHasALevel(t *testing.T) {
 	t.Parallel()
 	rows := level.Releases()
-	require.EqualValues(t, len(Procedures()), rows[len(rows)-1].Procedure,
+	require.EqualValues(t, len(procedures)-1, rows[len(rows)-1].Procedure,
 		"put the number into the last row of package level, or into a new row if that one is released")
 }
 
@@ -21,7 +21,6 @@ func TestLevelsOfRequests(t *testing.T) {
 	for req, want := range map[*Request]uint8{
 		{}:                               level.Oldest,
 		{Procedure: &PeerLinks{}}:        level.Concord1,
-		{Procedure: &FindWrite{}}:        level.Concord2,
 		{Procedure: &Clients{}}:          level.Concord3,
 		{Procedure: &UpgradeStatus{}}:    level.Concord4,
 		{Procedure: &UnknownProcedure{}}: level.Newest + 1,

@@ -2,9 +2,9 @@ package wire
 
 import "concord/internal/field"
 
-// Synced is an agent's report that the catalog has all its changes, so that its failed node may turn healthy. It travels
-// in a CoordinateUpdate, which has the same route and needs the same permission: a procedure of its own would need a new
-// format level. Earlier releases refuse it as an update without a coordinate.
+// Synced is an agent's report that the catalog has all its changes, so that its failed node may turn healthy. It
+// travels in a CoordinateUpdate, which has the same route and needs the same permission: a procedure of its own would
+// need a new format level.
 type Synced struct {
 	Node, ID string
 	// Incarnation is the agent's own in gossip. It needs a higher one to return from a later failure.

@@ -26,11 +26,11 @@ type Origin struct {
 	DNS bool
 	// Remote tells that Agent is in another datacenter, and ends with its name.
 	Remote bool
-	// Opaque tells that Agent is Consul's or of an earlier release, so the request may be its own or any client's. The
-	// receiver sets it: it is not sent.
+	// Opaque tells that Agent is Consul's, or has no name, so the request may be its own or any client's. The receiver
+	// sets it: it is not sent.
 	Opaque bool
 	// Definitions are those of the checks of a service that the agent deregisters (catalog.EncodeDefinitions). They are
-	// only for the history. In the command they would keep it from servers of earlier releases, which skip them here.
+	// only for the history.
 	Definitions string
 }
 

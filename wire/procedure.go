@@ -46,7 +46,7 @@ var procedures = [...]Procedure{
 	24: &MakePeeringToken{},
 	25: &EstablishPeering{},
 	26: &PeerLinks{},
-	27: &FindWrite{},
+	// 27 is retired.
 	28: &ListAllKeys{},
 	29: &ChangeAllKeys{},
 	30: &Clients{},
@@ -58,7 +58,9 @@ var procedures = [...]Procedure{
 // Procedures returns each procedure, without arguments.
 func Procedures() (all []Procedure) {
 	for number := 1; number < len(procedures); number++ {
-		all = append(all, newProcedure(number))
+		if procedures[number] != nil {
+			all = append(all, newProcedure(number))
+		}
 	}
 	return all
 }
@@ -131,7 +133,7 @@ type (
 	WhoAreYou struct {
 		Waiting []string
 		AskBack string // the ID of the sender, if that is a server with news in its Condition
-		// Writes are those that the sender has sent to this server, and asks for Reply.Writes. Earlier releases skip them.
+		// Writes are those that the sender has sent to this server, and asks for Reply.Writes.
 		Writes []WriteID
 	}
 	// SignLeaf asks for the certificate of a service (/v1/agent/connect/ca/leaf).
@@ -148,13 +150,6 @@ type (
 	// PeerLinks asks the leader how the connections to other clusters are.
 	PeerLinks struct{ none }
 
-	// FindWrite is how agents of an earlier release ask whether a write took effect. Servers refuse it.
-	FindWrite struct {
-		Digest uint64
-		Age    time.Duration
-		Key    string
-	}
-
 	// UnknownProcedure is one of a later release. It is forwarded unchanged.
 	UnknownProcedure struct {
 		none
@@ -164,8 +159,8 @@ type (
 
 // Bootstrap is an attempt to form a cluster.
 type Bootstrap struct {
-	// ID is the server that asks, which is the first of Set. In a BootstrapPromise it may be another one of Set: then the
-	// receiver forwards the request to that server. Earlier releases refuse that.
+	// ID is the server that asks, which is the first of Set. In a BootstrapPromise it may be another one of Set: then
+	// the receiver forwards the request to that server.
 	ID  string
 	Set []string // IDs of servers
 	// Attempt tells two attempts with the same Set apart: a release only counts for its own attempt.
@@ -243,7 +238,7 @@ type Reply struct {
 	URL string
 	// Replication answers ReplicationStatus; nil: nothing is copied.
 	Replication *Replication
-	// ConfigReplication does so for config entries. Earlier releases leave it out.
+	// ConfigReplication does so for config entries.
 	ConfigReplication *Replication
 	// Certificate answers SignLeaf and SignAuthority: PEM, with the certificates that lead to a root.
 	Certificate string
@@ -253,7 +248,7 @@ type Reply struct {
 	Links []PeerLink
 	// Loads answers Clients.
 	Loads []ServerLoad
-	// Level answers WhoAreYou, too: the format level of the server's release. Earlier releases leave it out.
+	// Level answers WhoAreYou, too: the format level of the server's release.
 	Level uint8
 	// Left answers WhoAreYou, too: the server has left the gossip pool, and waits for its removal.
 	Left bool
@@ -263,7 +258,7 @@ type Reply struct {
 	Conn uint64
 	// Writes answers WhoAreYou.Writes: those among them that are still under way.
 	Writes []WriteID
-	// Condition answers WhoAreYou without Waiting. Earlier releases leave it out.
+	// Condition answers WhoAreYou without Waiting.
 	Condition *Condition
 	// Verifications come with the Raft configuration.
 	Verifications []Verification
@@ -294,8 +289,6 @@ type Condition struct {
 	Primary *Primary
 	// Space is nil if it has no disk, or cannot measure it.
 	Space *Space
-	// LogEnd is nil if it has a leader, or has lost entries and has not caught up since. Only concord.5 reads it.
-	LogEnd *LogEnd
 	// PendingConfig is the index of the membership change that a damaged leader has yet to commit; 0: there is none.
 	PendingConfig uint64
 	// LacksRoom tells that a snapshot has just found no room on its disk, so that it ignores snapshots for now.
@@ -303,9 +296,6 @@ type Condition struct {
 	// Needs has the IDs of the followers with measured disks without which this leader can commit nothing.
 	Needs []string
 }
-
-// LogEnd is the last entry of a server's Raft log.
-type LogEnd struct{ Index, Term uint64 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.
 type Replication struct {
@@ -379,8 +369,6 @@ func (p *ConfigureAuthority) place(c *columns) { c.authority = &p.Config }
 func (p *MakePeeringToken) place(c *columns)   { c.peer = &p.Peer }
 func (p *EstablishPeering) place(c *columns)   { c.peer = &p.Peer }
 func (p *Introduce) place(c *columns)          { c.id, c.proof = &p.Node, &p.Proof }
-func (p *FindWrite) place(c *columns)          { c.attempt, c.age, c.id = &p.Digest, &p.Age, &p.Key }
-
 func (c *columns) Fields(f *field.Coder) {
 	f.Uint8(&c.number)
 	f.String(c.id)
@@ -432,7 +420,7 @@ func readProcedure(r *reader) Procedure {
 	start, head := r.P, *r
 	head.Fields(5)
 	number := int(head.Small())
-	if number == 0 || number >= len(procedures) {
+	if number >= len(procedures) || procedures[number] == nil {
 		r.Skip(1)
 		return &UnknownProcedure{encoded: start[:len(start)-len(r.P)]}
 	}

@@ -11,14 +11,13 @@ const (
 	ReasonNoLeader Reason = iota + 1
 	// ReasonNoPath means that a server reaches no server of the request's datacenter.
 	ReasonNoPath
-	// ReasonEmptyRequest means that a server found nothing to do in a request. Releases without write IDs refuse each
-	// request with an ID for this reason, because all that it asks for is in a field that they skip.
+	// ReasonEmptyRequest means that a server found nothing to do in a request.
 	ReasonEmptyRequest
 	// ReasonMalformed means that a command is damaged.
 	ReasonMalformed
 	// ReasonMalformedSet means that a server has no part in the bootstrap vote that it was asked for.
 	ReasonMalformedSet
-	// ReasonNoHistory means that the history cannot be read until all servers are upgraded.
+	// ReasonNoHistory means that the history is off.
 	ReasonNoHistory
 	// ReasonClientLimited means that a rate limit for single clients refused the request. Another client may succeed.
 	ReasonClientLimited
@@ -48,9 +47,8 @@ func (s *Response) Why() Reason {
 	return reasonInText(s.Code, s.Err)
 }
 
-// reasonInText knows the texts by which concord.3 and earlier releases give their reasons. These releases send no
-// Reason, so the strings here must never change. A response whose text already gives its reason is sent without the
-// field.
+// reasonInText knows the texts that imply a reason. A response with such a text is sent without the field Reason, so
+// the strings here must never change.
 func reasonInText(code Code, text string) Reason {
 	switch {
 	case text == "No cluster leader":

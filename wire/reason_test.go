@@ -31,7 +31,6 @@ func TestReasonsOfEarlierReleases(t *testing.T) {
 		{Code: Refused, Err: "the server s1 runs an earlier release that does not support this change: " +
 			"upgrade all servers first", Reason: ReasonNeedsUpgrade},
 		{Code: Refused, Err: "malformed set of servers", Reason: ReasonMalformedSet},
-		{Code: Refused, Err: NoHistoryYet + ": the server s1 runs an earlier release", Reason: ReasonNoHistory},
 		{Code: Busy, Err: ClientLimited + ", try again later", Reason: ReasonClientLimited},
 		{Code: Denied, Err: catalog.ErrNoToken.Error(), Reason: ReasonUnknownToken},
 		{Code: NotLeader, Err: "No cluster leader: the server at this address belongs to another cluster"},

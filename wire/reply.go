@@ -75,7 +75,7 @@ func (s *Condition) Fields(c *field.Coder) {
 	field.Optional(c, &s.Primary)
 	field.Optional(c, &s.Space)
 	c.Rare()
-	field.Optional(c, &s.LogEnd)
+	field.Optional(c, new(*logEnd))
 	c.Rare()
 	c.Uint64(&s.PendingConfig)
 	c.Rare()
@@ -84,7 +84,10 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Strings(&s.Needs)
 }
 
-func (e *LogEnd) Fields(c *field.Coder) {
+// logEnd keeps the place of a field that concord.7 sends, and that nobody reads.
+type logEnd struct{ Index, Term uint64 }
+
+func (e *logEnd) Fields(c *field.Coder) {
 	c.Uint64(&e.Index)
 	c.Uint64(&e.Term)
 }

@@ -38,8 +38,8 @@ type Read struct {
 	ForWrite bool
 	// Pinned makes the first server serve a stale read from its own state, even if a fresher one is in reach.
 	Pinned bool
-	// Copy is the version of the list that the agent has, or the zero one if it has none yet. It then takes changes in the
-	// place of the list. Earlier releases ignore it. CopyAge is how long ago the agent got that version.
+	// Copy is the version of the list that the agent has, or the zero one if it has none yet. It then takes changes in
+	// the place of the list. CopyAge is how long ago the agent got that version.
 	Copy    *catalog.ListVersion
 	CopyAge time.Duration
 }
@@ -80,8 +80,7 @@ type Request struct {
 	Write Write
 	// Origin is the client that made the request.
 	Origin Origin
-	// Canceled has the IDs of blocking queries that the sender has sent over the same connection, and has given up. To
-	// concord.5 and earlier releases such a request looks empty, and they refuse it.
+	// Canceled has the IDs of blocking queries that the sender has sent over the same connection, and has given up.
 	Canceled []uint64
 	// Forwarded tells that another server of this datacenter had the request first. The receiver sets it: it is not sent.
 	Forwarded bool
@@ -195,7 +194,7 @@ type Response struct {
 	Trace []Span
 	// Now is the sender's clock, if the request had an Until.
 	Now time.Duration
-	// Date is a wall clock on which servers agree, and comes with Now; 0: the sender is of an earlier release.
+	// Date is a wall clock on which servers agree, and comes with Now; 0: unknown.
 	Date time.Duration
 	// Took is how long the sender had such a request.
 	Took time.Duration

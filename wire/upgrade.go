@@ -10,7 +10,7 @@ import (
 type (
 	// UpgradeStatus asks the leader for the format levels of the cluster and its servers (/v1/operator/upgrade).
 	UpgradeStatus struct{ none }
-	// UpgradeStatusHere asks any server the same. That works without a leader, and under one of an earlier release.
+	// UpgradeStatusHere asks any server the same. That works without a leader.
 	UpgradeStatusHere struct{ none }
 	// FinishUpgrade raises the cluster's format level to that of its servers, which ends the rollback.
 	FinishUpgrade struct{ none }

@@ -29,9 +29,6 @@ type Write struct {
 	Age time.Duration
 	// Key is set if the client chose the ID.
 	Key *Key
-	// OtherID is the one that another agent may have derived from the same key; zero: there is none. Earlier releases
-	// skip it.
-	OtherID WriteID
 }
 
 // Key describes a client's request that has an idempotency key.
@@ -64,22 +61,15 @@ func keyOf(p []byte) *Key {
 // NothingAsked is the text of a refusal with ReasonEmptyRequest.
 const NothingAsked = "the request asks for nothing"
 
-// appendWrite appends the field that has a write with an ID. Releases without IDs skip it, and so never apply it.
+// appendWrite appends the field that has a write with an ID. The place of its sixth element is retired.
 func appendWrite(p []byte, q *Request) []byte {
 	if !q.Write.HasID() {
 		return append(p, msgpack.CodeNil)
 	}
 	var name [len(WriteID{}) + keySize]byte
-	fields := 5
-	if q.Write.OtherID != (WriteID{}) {
-		fields++
-	}
-	p = msgpack.AppendBytes(msgpack.AppendArray(p, fields), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
+	p = msgpack.AppendBytes(msgpack.AppendArray(p, 5), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
 	p = msgpack.AppendInt(msgpack.AppendInt(p, int64(q.Write.Age)), int64(q.Until))
-	if p = appendProcedure(msgpack.AppendBytes(p, q.Command), q.Procedure); fields > 5 {
-		p = msgpack.AppendBytes(p, q.Write.OtherID[:])
-	}
-	return p
+	return appendProcedure(msgpack.AppendBytes(p, q.Command), q.Procedure)
 }
 
 // readWrite reads that field, and puts what it asks for into q.
@@ -101,16 +91,11 @@ func readWrite(r *reader, q *Request) (w Write) {
 	if _, later := q.Procedure.(*UnknownProcedure); q.Read != nil || q.Procedure != nil && !later && !q.Logged() {
 		r.Fail("a write ID without a write")
 	}
-	if more > 0 {
-		copy(w.OtherID[:], r.Bytes())
-		more--
-	}
 	r.Skip(more)
 	return w
 }
 
-// Stamp is what a leader adds to the log entry of a write with an ID. It follows the last field of the command, where
-// earlier releases skip it.
+// Stamp is what a leader adds to the log entry of a write with an ID. It follows the last field of the command.
 type Stamp struct {
 	ID WriteID
 	// Owner is a hash of the client's token.

@@ -63,20 +63,6 @@ func TestStampIsNoLaterField(t *testing.T) {
 	require.Equal(t, grown{AnyCommand: catalog.AnyCommand{Command: &catalog.DestroySession{ID: "x"}}}, g)
 }
 
-// A release without write IDs skips the last field, and finds nothing to do.
-func TestEarlierReleasesSeeNoWrite(t *testing.T) {
-	t.Parallel()
-	for _, q := range []*Request{{Command: []byte("x")}, {Procedure: &Login{}}} {
-		q.Until, q.Write.ID[0] = time.Second, 1
-		p := AppendRequest(nil, q)
-		p = p[:len(p)-len(appendWrite(nil, q))]
-		p[3]-- // the number of fields
-		older, err := DecodeRequest(p)
-		require.NoError(t, err)
-		require.Equal(t, Request{}, older)
-	}
-}
-
 func TestOnlyWritesHaveIDs(t *testing.T) {
 	t.Parallel()
 	for _, q := range []*Request{{Procedure: &Peers{}}, {Read: &Read{Query: &catalog.NodesQuery{}}}} {

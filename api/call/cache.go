@@ -219,16 +219,10 @@ func (c *Cache) store(k *cacheEntry, resp *wire.Response) {
 // followedCall lets the cache follow a procedure as it follows a read: the version of the reply serves as the index.
 type followedCall struct{ Servers }
 
-// unversioned is the index of a reply from a server of an earlier release, which cannot wait for a change.
-const unversioned = 1
-
 func (f followedCall) Do(ctx context.Context, req *wire.Request) *wire.Response {
-	if req.Read.MinIndex == unversioned {
-		sleep.For(ctx, PollInterval)
-	}
 	resp := *f.Servers.Do(ctx, &wire.Request{Procedure: req.Procedure, Seen: req.Read.MinIndex, Wait: req.Read.Wait})
 	if resp.Code == wire.OK {
-		resp.Answer = &catalog.Answer{Index: max(resp.Reply.Version, unversioned)}
+		resp.Answer = &catalog.Answer{Index: resp.Reply.Version}
 	}
 	return &resp
 }

@@ -1,7 +1,6 @@
 package call
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"regexp"
@@ -68,25 +67,20 @@ func (c *Call) keyedWrite() (w wire.Write, ok bool) {
 	if len(c.key.values) > 1 || key == "" || len(key) > MaxKeyLength || strings.ContainsFunc(key, notASCII) {
 		return w, false
 	}
-	idOf := func(token string) wire.WriteID {
-		id := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", token, key, c.key.step))
-		return wire.WriteID(id[:])
-	}
 	agent := c.agent()
-	w = wire.Write{ID: idOf(agent.Token()), Key: &wire.Key{Digest: c.key.digest(), Nonce: c.key.nonce}}
+	owner := agent.Token()
 	if sharer, ok := agent.(KeySharer); ok && c.Caller.Secret == "" {
-		if owner, other := sharer.KeyOwners(c.ctx); owner != other {
-			w.ID, w.OtherID = idOf(owner), idOf(other)
-		}
+		owner = sharer.AnonymousToken()
 	}
-	return w, true
+	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", owner, key, c.key.step))
+	return wire.Write{ID: wire.WriteID(id[:]), Key: &wire.Key{Digest: c.key.digest(), Nonce: c.key.nonce}}, true
 }
 
-// KeySharer is an Agent that may have a default token for clients without one.
+// KeySharer is an Agent that may have a default token for clients without one. That token may differ at the agent of a
+// retry, so the keys of such clients belong to the anonymous token.
 type KeySharer interface {
-	// KeyOwners returns the fingerprint of the token to which the keys of such a client belong, and of the one to which
-	// another agent may have given them.
-	KeyOwners(ctx context.Context) (owner, other string)
+	// AnonymousToken returns the fingerprint of that token.
+	AnonymousToken() string
 }
 
 // keyItem is a string with parameters (RFC 8941, 3.3), which the IETF draft prescribes. A comma after it begins the

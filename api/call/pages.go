@@ -80,8 +80,7 @@ func (p *Pages) read(from string) (*catalog.Answer, error) {
 	for begun := time.Now(); ; {
 		resp := p.ask(ctx, what)
 		if resp.Code == wire.OK {
-			// A server of an earlier release, started since at this address, responds with the whole list. A request
-			// for the first page that arrives again, late, makes the server keep a later moment.
+			// A request for the first page that arrives again, late, makes the server keep a later moment.
 			if list := entriesOf(resp.Answer); len(list) > 0 && list[0].Key == from && resp.Applied == p.moment {
 				return resp.Answer, nil
 			}

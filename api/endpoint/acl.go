@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/usertext"
+
 	"github.com/google/uuid"
 
 	"concord/acl"
@@ -117,7 +119,7 @@ func (q *request) resetIndex() uint64 {
 	if q.api.cfg.ResetFile == "" {
 		return 0
 	}
-	text, err := os.ReadFile(q.api.cfg.ResetFile)
+	text, err := usertext.ReadFile(q.api.cfg.ResetFile)
 	if errors.Is(err, os.ErrNotExist) {
 		return 0
 	}

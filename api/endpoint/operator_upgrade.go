@@ -23,10 +23,9 @@ const (
 type Upgrade struct {
 	Datacenter string // The datacenter that is described.
 	// `upgrading`: some server is not known to run the release in `Target`. `ready`: all do, and the upgrade can be
-	// finished. `finished`: the data has that release's format. `unknown`: no server has told the format, which
-	// releases before concord.4 cannot.
+	// finished. `finished`: the data has that release's format. `unknown`: no server has told the format.
 	Phase      string
-	Format     string // The first release with the cluster's data format, such as `concord.3`. Empty if it is unknown.
+	Format     string // The first release with the cluster's data format, such as `concord.7`. Empty if it is unknown.
 	Target     string // The newest release of a server. Empty if the phase is unknown.
 	RollbackTo string // The earliest release that a server can go back to. Empty if there is nothing to finish.
 	FromLeader bool   // The leader has told the format. Another server's knowledge may be out of date.
@@ -41,8 +40,8 @@ type AgentRelease struct {
 	Name    string // The node name, or the ID of a server that gossip does not know.
 	ID      string // The node ID.
 	Status  string // `alive`, `leaving`, `left`, `failed` or `unknown`.
-	Release string // Such as `concord.4`, or `Consul` for Consul's own agents. Empty if it is unknown.
-	Version string // Such as `1.22.0+concord.4`. Empty if it is unknown.
+	Release string // Such as `concord.8`, or `Consul` for Consul's own agents. Empty if it is unknown.
+	Version string // Such as `1.22.0+concord.8`. Empty if it is unknown.
 }
 
 // Before tells whether the agent is known to run an earlier release of Concord than the named one.
@@ -55,7 +54,6 @@ type FinishedUpgrade struct {
 }
 
 func readUpgrade(q *request) (any, error) {
-	// Every release knows this procedure, so it also checks the permission if no server knows the next ones.
 	config, err := q.procedure(&wire.RaftConfigurationHere{})
 	if err != nil {
 		return nil, err
@@ -88,9 +86,6 @@ func (q *request) levels(led bool) (_ *wire.Upgrade, fromLeader bool, _ error) {
 		}
 	}
 	resp := q.call.Send(&wire.Request{Procedure: &wire.UpgradeStatusHere{}})
-	if resp.Code == wire.Refused { // by an earlier release
-		return nil, false, nil
-	}
 	if err := call.ErrorOf(resp); err != nil || len(resp.Reply.Upgrade.Servers) == 0 { // there is no cluster yet
 		return nil, false, err
 	}
@@ -232,7 +227,7 @@ func (u *Upgrade) Behind() []AgentRelease {
 	})
 }
 
-// releaseIn is the name of the release in a version such as "1.22.0+concord.4".
+// releaseIn is the name of the release in a version such as "1.22.0+concord.8".
 func releaseIn(version string) string {
 	_, release, _ := strings.Cut(version, "+")
 	return release

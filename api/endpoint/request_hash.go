@@ -59,7 +59,7 @@ func (q *request) awaitProcedure(p wire.Procedure) (*wire.Reply, error) {
 	defer q.throttle(time.Now())
 	seen, _ := strconv.ParseUint(q.call.Hash, 16, 64) // 0 if it is not one of ours
 	r, err := replyOf(q.call.Send(&wire.Request{Procedure: p, Seen: seen, Wait: q.call.Wait}))
-	if err == nil && r.Version != 0 { // servers of an earlier release do not wait
+	if err == nil {
 		q.call.Meta.Hash = fmt.Sprintf("%016x", r.Version)
 	}
 	return r, err

@@ -8,8 +8,7 @@ import (
 	"concord/catalog"
 )
 
-// Some responses are about a few services, whose names come from other reads. They read only these services. Servers of
-// earlier releases return the whole catalog instead, so their handlers must ignore other instances.
+// Some responses are about a few services, whose names come from other reads. They read only these services.
 
 // readFunc reads the catalog.
 type readFunc func(catalog.Query) (any, error)

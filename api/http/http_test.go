@@ -62,7 +62,7 @@ func (f *fake) Do(ctx context.Context, req *wire.Request) *wire.Response {
 		return &wire.Response{Reply: &wire.Reply{Servers: []wire.RaftServer{{Address: "127.0.0.1:8300", Leader: true}}}}
 	}
 	if r := req.Read; r != nil && f.noHistory && catalog.AboutHistory(r.Query) {
-		return &wire.Response{Code: wire.Refused, Err: wire.NoHistoryYet}
+		return &wire.Response{Code: wire.Refused, Err: catalog.ErrHistoryOff.Text}
 	}
 	return f.resp
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/json"
-	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,7 +36,7 @@ func TestTheStatusOfAnUpgradeAsksWhoCanTell(t *testing.T) {
 		return &wire.Response{Reply: &wire.Reply{Upgrade: &wire.Upgrade{Level: format, Newest: level.Concord4,
 			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord4}, {ID: "b", Level: ofB}}}}}
 	}
-	old, both := &wire.Response{Code: wire.Refused, Err: "unknown operator request"}, tells(level.Concord3, level.Concord4)
+	both := tells(level.Concord3, level.Concord4)
 	empty := &wire.Response{Reply: &wire.Reply{Upgrade: &wire.Upgrade{Level: level.Oldest, Newest: level.Concord4}}}
 	type status struct {
 		phase, rollbackTo, ofB string
@@ -48,9 +47,8 @@ func TestTheStatusOfAnUpgradeAsksWhoCanTell(t *testing.T) {
 		query   string
 		want    status
 	}{
-		"only old servers":      {twoServers(true, old, old), "", status{endpoint.PhaseUnknown, "", "concord.3", false}},
 		"a server without data": {twoServers(false, nil, empty), "", status{endpoint.PhaseUnknown, "", "", false}},
-		"gossip before a follower": {twoServers(true, old, both), "",
+		"gossip before a follower": {twoServers(true, &wire.Response{Code: wire.Failed}, both), "",
 			status{endpoint.PhaseUpgrading, "concord.3", "concord.3", false}},
 		"the leader before gossip": {twoServers(true, both, nil), "", status{endpoint.PhaseReady, "concord.3", "concord.4", true}},
 		"no leader":                {twoServers(false, nil, both), "", status{endpoint.PhaseReady, "concord.3", "concord.4", false}},
@@ -70,18 +68,6 @@ func TestTheStatusOfAnUpgradeAsksWhoCanTell(t *testing.T) {
 		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &u), "%s: %s", name, w.Body)
 		require.Equal(t, x.want, status{u.Phase, u.RollbackTo, u.Servers[1].Release, u.FromLeader}, name)
 	}
-}
-
-// Old servers refuse the new procedures before they look at the token.
-func TestTheStatusOfAnUpgradeNeedsThePermissionUnderOldServers(t *testing.T) {
-	t.Parallel()
-	f := &fake{respond: func(req *wire.Request) *wire.Response {
-		if _, known := req.Procedure.(*wire.RaftConfigurationHere); known {
-			return &wire.Response{Code: wire.Denied, Err: "Permission denied"}
-		}
-		return &wire.Response{Code: wire.Refused, Err: "unknown operator request"}
-	}}
-	require.Equal(t, http.StatusForbidden, request1(t, f, "GET", "/v1/operator/upgrade", "").Code)
 }
 
 func TestAFinishedUpgradeIsNoRefusal(t *testing.T) {

@@ -78,14 +78,6 @@ func TestCachedDatacenters(t *testing.T) {
 		require.Equal(t, `HIT ["dc1","dc2"]`, get("?cached", &wire.Response{Code: wire.NoLeader}))
 		require.Equal(t, " No cluster leader", get("", &wire.Response{Code: wire.NoLeader}))
 		require.Equal(t, ` ["dc3"]`, get("?cached&hash=5", list(6, "dc3")), "a client that waits asks the servers")
-
-		time.Sleep(call.MaxRetry)
-		require.Equal(t, `HIT ["old"]`, get("?cached", list(0, "old")))
-		back.next <- list(0, "older")
-		synctest.Wait()
-		require.Equal(t, `HIT ["old"]`, get("?cached", nil), "a server that cannot wait is not asked all the time")
-		time.Sleep(call.PollInterval)
-		require.Equal(t, `HIT ["older"]`, get("?cached", nil))
 	})
 }
 

@@ -25,8 +25,7 @@ const (
 	maxFed   = 128 << 20
 	// maxFollowed is how many reads the streams of one client address may follow.
 	maxFollowed = 8 << 10
-	// feedWait is how long a feed waits for a change before it reads again. With servers of earlier releases, a client
-	// may see for so long what a new policy hides.
+	// feedWait is how long a feed waits for a change before it reads again.
 	feedWait = time.Minute
 	// wakeupCost is the least time between two changes for each stream that gets them. Otherwise one key that changes
 	// all the time would take all of the processor.

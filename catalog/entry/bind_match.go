@@ -91,9 +91,9 @@ func (p *port) divide(g *APIGateway, c *claim, firsts map[string]*claim) {
 	}
 }
 
-// order moves each route behind those of its listener that have something which it wants. Agents of earlier releases use
-// the first of two equal matches, and all use the first of two certificates. Otherwise the order of names stays, because
-// it decides between different matches of the same precedence.
+// order moves each route behind those of its listener that have something which it wants. Agents use the first of two
+// certificates. Otherwise the order of names stays, because it decides between different matches of the same
+// precedence.
 func (p *port) order() {
 	for done := range p.claims {
 		rest := p.claims[done:]

@@ -94,8 +94,7 @@ type LimitOverride struct {
 
 // RequestRate limits the requests that match all of UserAgent, Method and Name that are set.
 //
-// Earlier releases skip these fields. The rates are therefore here, and not in the override: such a server then limits
-// nobody, where it would otherwise limit all requests of a host.
+// Stored entries have the rates here, and not in the override.
 type RequestRate struct {
 	// The `User-Agent` header, as `operator top` shows it. An empty string selects the requests without one.
 	UserAgent *string `json:",omitempty"`

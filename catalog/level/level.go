@@ -19,8 +19,10 @@ const (
 	Concord5 = 60
 	Concord7 = 61
 
-	// Oldest is that of the oldest release whose agents can be in a cluster with ours. An unknown release counts as it.
+	// Oldest is that of stored data without a mark. It never changes, because old log entries are applied at it.
 	Oldest = Concord1
+	// Required is that of the oldest release whose agents can be in a cluster with ours.
+	Required = Concord7
 	// Newest is that of this release.
 	Newest = Concord7
 )
@@ -99,6 +101,9 @@ func Name(level uint8) string {
 
 // Named is the level of the release with a name, or 0 if there is no such release.
 func Named(name string) uint8 {
+	if name == "concord.0.1" { // it has no row, because it has the format of the first row
+		return Oldest
+	}
 	for _, r := range releases {
 		if r.Name == name {
 			return r.Level

@@ -1,4 +1,4 @@
-// Command node is the program under the name that scripts of earlier releases build. cmd/concord is the same.
+// Command node is the program under the name that the design uses. cmd/concord is the same.
 package main
 
 import "concord/cmd/node/program"

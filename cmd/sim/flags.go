@@ -73,7 +73,7 @@ func (f *flags) check(fs *flag.FlagSet) error {
 		}
 		f.mode = replay
 		arguments.Only(fs, "-repro", heeded...)
-	case arguments.OneSeed(fs) && (f.seed != 0 || f.preset != "all"):
+	case arguments.Given(fs, "seed"):
 		f.mode = single
 		arguments.Only(fs, "-seed", append(heeded, "preset", "shrink", "unjudged", "repro", "set", "without")...)
 	case f.from+uint64(f.seeds) < f.from:

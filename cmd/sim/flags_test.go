@@ -148,14 +148,14 @@ func TestNoFlagIsIgnoredInSilence(t *testing.T) {
 	}
 }
 
-// These command lines ran in concord.2, where the flags of the second column did nothing.
-func TestCommandLinesOfConcord2Run(t *testing.T) {
+// The flags of the second column do nothing beside those of the first.
+func TestIdleFlagsOnlyWarn(t *testing.T) {
 	const one, many = "-seed=88 -preset=calm -quiet", "-from=88 -seeds=1 -preset=calm -quiet -hashes"
 	for _, c := range [][2]string{
-		{one, "-duration=10m -seeds=1 -from=18446744073709551615"}, {one, "-repro="}, {many, "-seed=0 -repro="},
+		{one, "-duration=10m -seeds=1 -from=18446744073709551615"}, {one, "-repro="}, {many, "-repro="},
 		{"mutants -list", "-seeds=5 -explore -update"}, {"mutants -list", "-write=no/such/folder"},
 		{"explore -list", "-duration=1m -replay=missing"}, {"explore -scenario=raft/figure8", "-replay="},
-		{"gossip -seed=31 -quiet", "-nodes=5 -loss=10"}, {"gossip -from=31 -seeds=1 -hashes", "-seed=0"},
+		{"gossip -seed=31 -quiet", "-nodes=5 -loss=10"},
 	} {
 		want, _ := observe(t, strings.Fields(c[0])...)
 		require.Zero(t, want.code, c)

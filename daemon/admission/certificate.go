@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -51,7 +50,6 @@ func (f Folder) certify(m *Member, s Subject) (issued bool, err error) {
 	if unusable == nil && serves(had.Leaf, root, &leaf) {
 		return false, nil
 	}
-	leaf.DNS = append(leaf.DNS, f.formerNames(s.prefix(), leaf.DNS)...)
 	// It is valid as long as the CA, so that no agent refuses it because this server's clock is ahead.
 	leaf.Valid = root.NotAfter.Sub(root.NotBefore)
 	var pair ca.Pair
@@ -87,18 +85,6 @@ func serves(cert, root *x509.Certificate, l *ca.Leaf) bool {
 	lacksIP := func(ip netip.Addr) bool { return !slices.ContainsFunc(cert.IPAddresses, net.IP(ip.AsSlice()).Equal) }
 	return cert.CheckSignatureFrom(root) == nil && !now.Before(cert.NotBefore) && now.Before(cert.NotAfter) &&
 		!slices.ContainsFunc(l.DNS, lacksName) && !slices.ContainsFunc(l.IPs, lacksIP)
-}
-
-// formerNames are the servers' names in earlier domains. An agent of concord.5 or earlier demands the one in its own.
-func (f Folder) formerNames(prefix string, present []string) []string {
-	text, _ := os.ReadFile(f.Certificate()) // a lost file has no names
-	cert, err := ca.Parse(text)
-	if err != nil {
-		return nil
-	}
-	return slices.DeleteFunc(cert.DNSNames, func(name string) bool {
-		return !strings.HasPrefix(name, prefix) || slices.Contains(present, name)
-	})
 }
 
 // signFor returns a certificate for the key of another, as PEM.

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"net/netip"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,7 +63,7 @@ func TestCertificateFollowsTheSubject(t *testing.T) {
 			require.NoError(t, err)
 			roots := x509.NewCertPool()
 			roots.AppendCertsFromPEM([]byte(m.Authority))
-			for _, name := range append(test.names, "server.dc1.consul") { // earlier releases demand the former name
+			for _, name := range append(test.names, "server.dc1."+strings.TrimSuffix(s.Domain, ".")) {
 				_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: name})
 				require.NoError(t, err)
 			}

@@ -9,7 +9,7 @@ import (
 
 // Side is one of two secure clusters that both have a client agent's token, so one has restored the other's snapshot.
 type Side struct {
-	Cluster clusterid.ID // empty: its servers run concord.4
+	Cluster clusterid.ID
 	Server  netip.Addr
 }
 

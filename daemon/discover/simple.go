@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"concord/internal/usertext"
+
 	"concord/transport/network"
 )
 
@@ -31,9 +33,13 @@ func fromFile(_ context.Context, _ network.Network, args arguments) ([]string, e
 	if len(text) > maxFile {
 		return nil, fmt.Errorf("%s has more than %d bytes", args["path"], maxFile)
 	}
+	text, _ = usertext.Decode(text) // comments may have any encoding
 	var out []string
 	for line := range strings.Lines(string(text)) {
 		line, _, _ = strings.Cut(line, "#")
+		if err := usertext.Check([]byte(line)); err != nil {
+			return nil, fmt.Errorf("%s: %w", args["path"], err)
+		}
 		out = append(out, strings.Fields(line)...)
 	}
 	return out, nil

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
+
+	"concord/internal/usertext"
 
 	"concord/gossip"
 	"concord/gossip/serf/ipc"
@@ -24,7 +25,7 @@ func (c *Config) keyring() (*gossip.Keyring, error) {
 	if c.KeyringFile == "" {
 		return nil, nil
 	}
-	data, err := os.ReadFile(c.KeyringFile)
+	data, err := usertext.ReadFile(c.KeyringFile)
 	if err != nil {
 		return nil, fmt.Errorf("Failed to read keyring file: %w", err)
 	}

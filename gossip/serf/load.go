@@ -14,6 +14,8 @@ import (
 	"sort"
 	"strings"
 
+	"concord/internal/usertext"
+
 	"concord/swim"
 	"concord/transport"
 	"concord/transport/udp"
@@ -115,8 +117,8 @@ func (c *Config) read(path string) error {
 }
 
 func (c *Config) readFile(path string) error {
-	data, err := os.ReadFile(path)
-	if err != nil {
+	data, err := usertext.ReadFile(path)
+	if err != nil && !json.Valid(data) { // JSON in another encoding loads, so that no agent fails to start for that
 		return fmt.Errorf("Error reading configuration: %w", err)
 	}
 	if err := c.merge(data); err != nil {

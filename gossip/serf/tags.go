@@ -9,6 +9,8 @@ import (
 	"os"
 	"time"
 
+	"concord/internal/usertext"
+
 	"concord/gossip"
 	"concord/swim"
 )
@@ -18,7 +20,7 @@ func (c *Config) startTags() (map[string]string, error) {
 	if c.TagsFile == "" {
 		return c.Tags, nil
 	}
-	data, err := os.ReadFile(c.TagsFile)
+	data, err := usertext.ReadFile(c.TagsFile)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil // it is written when a tag is set
 	}

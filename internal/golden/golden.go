@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"concord/internal/textfile"
 )
 
 // Update says that tests are to write their files.
@@ -23,7 +21,7 @@ func File(t *testing.T, path, want string) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 	}
-	have, err := textfile.Read(path)
+	have, err := os.ReadFile(path)
 	require.NoError(t, err)
 	test, _, _ := strings.Cut(t.Name(), "/")
 	require.Equal(t, want, string(have), "write %s again: go test -run %s -update", path, test)

@@ -70,11 +70,7 @@ func (p *Agent) besideSnapshot(restores bool) (end func()) {
 	if p.use.Load == nil {
 		return func() {}
 	}
-	pace := p.use.Flood
-	if p.Binary != "" && p.Binary != Program(p.t) { // up to concord.6, a leader's saves and restores may fail beside writes
-		pace = p.use.Hold
-	}
-	paced := pace()
+	paced := p.use.Flood()
 	if !restores {
 		return paced
 	}

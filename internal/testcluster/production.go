@@ -38,9 +38,6 @@ type ProductionOptions struct {
 	NoPeer   bool           // leaves the peer out
 	Consul18 bool           // uses only what Consul 1.8 has: its configuration keys, and no peer
 	Config   map[string]any // a second configuration file for each agent
-	// Concord2 lets agents of concord.2 work. They connect from 127.0.0.1, and tell peers their LAN addresses, so the
-	// firewall admits both. verify_server_hostname is off, because their client agents verify a wrong name for ?dc.
-	Concord2 bool
 }
 
 // Datacenter is one cluster of a Production. Requests to its servers carry the management token, and those to its
@@ -247,7 +244,7 @@ func (d *Datacenter) tlsConfig(role string) map[string]any {
 	files := map[string]any{"ca_file": filepath.Join(d.primary.certs, "consul-agent-ca.pem"),
 		"cert_file": own + ".pem", "key_file": own + "-key.pem"}
 	verify := map[string]any{"verify_incoming": true, "verify_outgoing": true,
-		"verify_server_hostname": !d.options.Concord2}
+		"verify_server_hostname": true}
 	if d.options.Consul18 {
 		maps.Copy(files, verify)
 		return files
@@ -256,15 +253,8 @@ func (d *Datacenter) tlsConfig(role string) map[string]any {
 }
 
 func (d *Datacenter) startServers() {
-	if d.options.Concord2 {
-		d.AdmitGateways()
-	}
 	for i, s := range d.Servers {
-		admitted := []string{s.Host}
-		if d.options.Concord2 {
-			admitted = append(admitted, "127.0.0.1")
-		}
-		firewall(d.t, s.at(s.RPC), net.JoinHostPort(d.wan(i+1), strconv.Itoa(s.RPC)), admitted...)
+		firewall(d.t, s.at(s.RPC), net.JoinHostPort(d.wan(i+1), strconv.Itoa(s.RPC)), s.Host)
 		s.Start()
 	}
 }

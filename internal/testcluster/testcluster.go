@@ -270,9 +270,7 @@ func startCluster(t testing.TB, server, client, program string, config map[strin
 	c.Client.Start()
 	for _, p := range c.All() {
 		p.WaitForLeader()
-		if program == "" { // an earlier release refuses the initial token until its leader has created it
-			p.Must("GET", "/v1/agent/members", nil)
-		}
+		p.Must("GET", "/v1/agent/members", nil)
 		p.WaitFor(t, "the members", "/v1/agent/members", 4)
 	}
 	UseIfWanted(t, "", append([]*Agent{c.Client}, c.Servers...)...)

@@ -8,8 +8,7 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"concord/internal/usertext"
 )
 
 // input is a text that is read one character at a time, however an editor saved it. Each line ends with \n.
@@ -50,8 +49,7 @@ func readFile(ctx context.Context, path string, read func(*input) error) error {
 }
 
 func readText(ctx context.Context, from io.Reader, read func(*input) error) error {
-	in := &input{ctx: ctx, line: 1,
-		from: bufio.NewReaderSize(transform.NewReader(from, unicode.BOMOverride(transform.Nop)), headSize)}
+	in := &input{ctx: ctx, line: 1, from: bufio.NewReaderSize(usertext.NewReader(from), headSize)}
 	in.next()
 	if err := read(in); in.err == nil {
 		return err

@@ -56,8 +56,6 @@ type Config struct {
 	Changed func(*catalog.Authority) error
 	// Checked gets what each of the leader's checks has found; nil: nobody wants that.
 	Checked func(wire.CATrouble)
-	// Mixed tells whether a server of concord.6 or earlier is in the cluster; nil: none is.
-	Mixed func(context.Context) bool
 	// Network leads to Vault; nil: the operating system.
 	Network network.Network
 	Log     hclog.Logger

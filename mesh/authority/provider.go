@@ -59,7 +59,7 @@ func (k *Keeper) provider(s *Settings) (provider, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.vault = &inVault{s, client, k.cfg.Mixed}
+	k.vault = &inVault{s, client}
 	return k.vault, nil
 }
 
@@ -161,7 +161,6 @@ func (*builtIn) compareRoot(context.Context, string) error { return nil }
 type inVault struct {
 	*Settings
 	client *vault.Client
-	mixed  func(context.Context) bool // see Config
 }
 
 func (p *inVault) root(ctx context.Context, cluster string) (k keys, err error) {
@@ -196,7 +195,7 @@ func (p *inVault) install(ctx context.Context, cluster, cert string, _ []byte) (
 	if err != nil {
 		return "", err
 	}
-	return p.client.Install(ctx, cert, trial, p.mixed != nil && p.mixed(ctx))
+	return p.client.Install(ctx, cert, trial)
 }
 
 func (p *inVault) sign(ctx context.Context, a *catalog.Authority, request []byte, l ca.Leaf) (cert []byte, err error) {

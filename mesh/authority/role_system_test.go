@@ -4,7 +4,6 @@ package authority
 
 import (
 	"bytes"
-	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -78,7 +77,7 @@ func TestRolesInVault(t *testing.T) {
 	v.post("sys/auth/approle", object{"type": "approle"})
 	first := withVault(t, v.address, testcluster.VaultToken)
 	a, root := first.authority(t), first.roots(t)[0]
-	require.Equal(t, false, v.get(sharedRole)["use_csr_sans"], "a leader of concord.6 signs with it")
+	require.Equal(t, false, v.get(sharedRole)["use_csr_sans"], "a narrower policy would need it")
 
 	// The leader's check restores its own role.
 	for _, method := range []string{http.MethodDelete, http.MethodPost} {
@@ -114,13 +113,6 @@ func TestRolesInVault(t *testing.T) {
 	before := consuls()
 	rehearse("wide", signsIntermediate).stop()
 	require.Equal(t, before, consuls())
-
-	// A server of concord.6 may become the leader, and cannot sign with Consul's settings.
-	mixed := newCluster(t, Config{Datacenter: "dc1", Mixed: func(context.Context) bool { return true }}, nil,
-		asConsulSaves(a, v.approle("mixed", signsIntermediate))...)
-	mixed.finds(t, false, "")
-	mixed.stop()
-	require.Equal(t, false, v.get(sharedRole)["use_csr_sans"])
 
 	for name, policy := range map[string]string{
 		"no-write": signsIntermediate + `path "` + ownRole + `" { capabilities = ["deny"] }`,

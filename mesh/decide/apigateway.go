@@ -96,7 +96,7 @@ func (p *APIPort) listen(s *state.Proxy, l *entry.APIListener, bound *entry.Boun
 		if r := s.API.HTTPRoutes[ref.Name]; r != nil && entry.SpeaksHTTP(l.Protocol) {
 			p.take(s, l, r)
 		}
-		// entry.Bind leaves a port one tcp-route. Under a leader of an earlier release, the last one counts.
+		// entry.Bind leaves a port one tcp-route. In an old stored binding, the last one counts.
 		if r := s.API.TCPRoutes[ref.Name]; r != nil && l.Protocol == "tcp" && len(r.Services) > 0 {
 			p.Service = r.Services[0].Name
 			p.certify("*", s.API.Entry.SDSOf(l, r.SDS()))

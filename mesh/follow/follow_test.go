@@ -100,7 +100,7 @@ func (a *fake) Do(ctx context.Context, req *wire.Request) *wire.Response {
 		switch {
 		case a.down:
 			return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader"}
-		case a.early && req.Level() > level.Concord2:
+		case a.early && req.Level() >= level.Concord3:
 			return &wire.Response{Code: wire.Refused, Reason: wire.ReasonNeedsUpgrade, Err: "upgrade all servers first"}
 		case q != nil && q.Destination == a.denied && a.denied != "":
 			return &wire.Response{Code: wire.Denied, Err: "Permission denied"}

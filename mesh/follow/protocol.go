@@ -42,8 +42,8 @@ func (b *builder) tcpAbroad(up *state.Upstream) bool {
 	return !other && (known || b.wasTCP(up))
 }
 
-// protocolAbroad is what a peer says that its service speaks. Earlier releases say nothing, and neither does a service
-// that is not shown at the moment.
+// protocolAbroad is what a peer says that its service speaks. It says nothing for a service that is not shown at the
+// moment.
 func (b *builder) protocolAbroad(t *entry.ChainTarget) (protocol string, shown bool) {
 	if r := b.routings(t.Peer, t.Service)[strings.ToLower(t.Service)]; r != nil {
 		return r.Protocol, true

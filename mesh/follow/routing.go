@@ -9,8 +9,7 @@ import (
 	"concord/mesh/state"
 )
 
-// routings are those of a peer's services, or of one, by their names in lower case. Servers before
-// concord.3 have none, and the query is refused. The proxy then starts without them, and the source keeps asking.
+// routings are those of a peer's services, or of one, by their names in lower case.
 func (b *builder) routings(peer, service string) map[string]*state.Routing {
 	from := b.read("", &catalog.RoutingQuery{Peer: peer, Service: service})
 	return derive(from, "", func(list []*catalog.Imported) map[string]*state.Routing {

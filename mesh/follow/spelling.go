@@ -10,7 +10,7 @@ import (
 )
 
 // addSpellings notes the other spellings of a target that a terminating gateway's wildcard may have its certificate for,
-// because Envoy compares that exactly. It is that of an instance, or lower case while any agent runs concord.5 or earlier.
+// because Envoy compares that exactly. It is that of an instance, or lower case, which servers of concord.7 may give it.
 func (b *builder) addSpellings(p *state.Proxy, up *state.Upstream, t *entry.ChainTarget) {
 	if t.Peer != "" || b.plain() {
 		return

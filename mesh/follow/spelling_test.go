@@ -10,7 +10,6 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/wire"
 )
 
 func TestUpstreamInLowerCaseKnowsTheSpellingAtTheGateway(t *testing.T) {
@@ -27,15 +26,11 @@ func TestUpstreamInLowerCaseKnowsTheSpellingAtTheGateway(t *testing.T) {
 	})
 }
 
-// The wildcard changes its spelling when the last agent of an earlier release is upgraded.
-func TestASpellingMayChangeAtTheGateway(t *testing.T) {
+// A caller accepts each spelling that a server may give to a service behind a wildcard.
+func TestACallerAcceptsTheSpellingsOfAWildcard(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, a *flaky) {
-		runs := func(version string) {
-			a.apply(&catalog.Register{Node: "n3", Address: "10.0.0.3", NodeMeta: map[string]string{"consul-version": version},
-				Service: &catalog.NodeService{Service: "Billing", Port: 80}})
-		}
-		runs("1.22.0+concord.5")
+		a.apply(&catalog.Register{Node: "n3", Address: "10.0.0.3", Service: &catalog.NodeService{Service: "Billing", Port: 80}})
 		a.apply(&catalog.Register{Node: "n4", Address: "10.0.0.4",
 			Service: &catalog.NodeService{Kind: catalog.KindTerminatingGateway, Service: "gw", Port: 1}})
 		a.write(&entry.TerminatingGateway{Head: headOf(catalog.KindTerminatingGateway, "gw"),
@@ -52,11 +47,6 @@ func TestASpellingMayChangeAtTheGateway(t *testing.T) {
 			}
 			return names
 		}
-		require.Contains(t, certified(), "billing")
-		a.fail(limited, func(req *wire.Request) bool { _, is := req.Procedure.(*wire.SignLeaf); return is })
-		runs("1.22.0+concord.6")
-		require.Contains(t, certified(), "billing", "the next certificate is not there yet")
-		a.fail(nil, nil)
 		require.Contains(t, certified(), "Billing")
 	})
 }

@@ -21,7 +21,7 @@ var (
 // proxies may have it, because service discovery needs no trust domain.
 func (k *Keeper) checkDomain(ctx context.Context, name, datacenter, domain string) error {
 	own, _, err := k.identity(ctx)
-	if err != nil || domain == "" { // the CA is not ready, or the other cluster runs an earlier release
+	if err != nil || domain == "" { // the CA is not ready, or the token is old
 		return nil
 	}
 	all, err := k.peerings(ctx, "")

@@ -40,8 +40,7 @@ type frame struct {
 	Name string
 	// Pulse is the longest time between two frames of the sender; 0: Config.Beat.
 	Pulse time.Duration
-	// AllAddresses says that Addresses has every way to the sender. Earlier releases name either the LAN addresses or
-	// the WAN addresses.
+	// AllAddresses says that Addresses has every way to the sender. Peers of concord.7 need it.
 	AllAddresses bool
 	// Relay, in the first frame, asks a follower to pass the connection on to its leader.
 	Relay bool

@@ -48,7 +48,7 @@ type Config struct {
 	Sign func(ctx context.Context, request []byte, leaf func(trustDomain string) ca.Leaf) (string, error)
 	// Addresses are where other clusters reach the servers.
 	Addresses func(ctx context.Context) ([]string, error)
-	// Beat is how often each side repeats its addresses and roots. Earlier releases send no other heartbeat.
+	// Beat is how often each side repeats its addresses and roots.
 	Beat time.Duration
 	// Retry is the pause after a failure. It grows with each further one.
 	Retry time.Duration
@@ -149,7 +149,7 @@ func (k *Keeper) hangUp() {
 		l.stop(errDeposed)
 	}
 	clear(k.failed)
-	k.marking = 0 // the next leader may run an earlier release
+	k.marking = 0
 }
 
 // idle is how long a read waits for a change.

@@ -31,7 +31,7 @@ type link struct {
 
 	name, id, key string
 	dials         bool
-	external      []string        // stored when the link began: see Keeper.admit and addressesAfter
+	external      []string        // stored when the link began: see Keeper.admit
 	peering       catalog.Peering // as it was written last; only greet uses it
 	epoch         catalog.Epoch   // of this cluster when the link began
 	forgotten     atomic.Bool     // the peering was deleted here
@@ -120,7 +120,7 @@ func (l *link) greet(ctx context.Context, hello *frame) error {
 	next := l.peering
 	next.State, next.Remote.Datacenter = catalog.PeeringActive, cmp.Or(hello.Datacenter, next.Remote.Datacenter)
 	if next.Dials() && len(hello.Addresses) > 0 && len(hello.Roots) > 0 {
-		next.PeerServerAddresses, next.PeerCAPems = l.addressesAfter(hello), hello.Roots
+		next.PeerServerAddresses, next.PeerCAPems = hello.Addresses, hello.Roots
 	}
 	if next.State == l.peering.State && next.Remote == l.peering.Remote &&
 		slices.Equal(next.PeerServerAddresses, l.peering.PeerServerAddresses) &&
@@ -138,19 +138,6 @@ func (l *link) greet(ctx context.Context, hello *frame) error {
 		l.peering = *now
 	}
 	return err
-}
-
-// maxKept bounds the addresses that are kept although the other side no longer names them.
-const maxKept = 16
-
-// addressesAfter returns the addresses to store after an announcement. If an earlier release does not name the address
-// that works, it may name only a network that this cluster cannot reach. Then the former addresses stay as a fallback.
-func (l *link) addressesAfter(f *frame) []string {
-	if f.AllAddresses || slices.Contains(f.Addresses, l.conn.address) {
-		return f.Addresses
-	}
-	former := putLast(l.external, l.conn.address)
-	return union(f.Addresses, former[max(0, len(former)-maxKept):])
 }
 
 func (l *link) describe() messages.PeerLink {
@@ -289,8 +276,6 @@ func (l *link) fit(service string, v *view) *frame {
 type shown struct {
 	services map[string]int    // in lower case -> bytes
 	digests  map[string]string // in lower case -> Imported.Sum of what was stored
-	// withheld are the services of which only a part was stored (writeImported), by their names in lower case.
-	withheld map[string]*catalog.Imported
 	compared time.Time
 	listed   map[string]bool
 	limit    *rate.Limiter
@@ -304,7 +289,7 @@ func (l *link) receive(ctx context.Context) error {
 		return err
 	}
 	s := &shown{services: map[string]int{}, listed: map[string]bool{}, limit: rate.NewLimiter(changes, atOnce),
-		digests: map[string]string{}, withheld: map[string]*catalog.Imported{}, compared: time.Now()}
+		digests: map[string]string{}, compared: time.Now()}
 	for _, i := range kept {
 		name := strings.ToLower(i.Service)
 		s.services[name], s.digests[name] = i.Size, i.Digest
@@ -327,8 +312,6 @@ func (l *link) receive(ctx context.Context) error {
 			err = l.take(ctx, s, f.Service)
 		case len(f.Addresses) > 0:
 			err = l.greet(ctx, f)
-		default: // a heartbeat
-			err = l.writeWithheld(ctx, s)
 		}
 		if err == nil && f.TrustDomain != "" {
 			err = l.trust(ctx, s, f)
@@ -404,4 +387,17 @@ func (l *link) put(ctx context.Context, s *shown, i *catalog.Imported) error {
 		delete(s.services, strings.ToLower(i.Service))
 	}
 	return err
+}
+
+// writeImported stores a service of the other cluster.
+func (l *link) writeImported(ctx context.Context, s *shown, i *catalog.Imported) error {
+	if err := l.k.write(ctx, &catalog.WriteImported{PeeringID: l.id, Imported: *i}); err != nil {
+		return err
+	}
+	if name := strings.ToLower(i.Service); i.Empty() {
+		delete(s.digests, name)
+	} else {
+		s.digests[name] = i.Sum()
+	}
+	return nil
 }

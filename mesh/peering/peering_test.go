@@ -21,7 +21,6 @@ import (
 
 	"concord/ca"
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/node/machine"
 	"concord/raft"
 	"concord/store"
@@ -37,12 +36,10 @@ func (memory) Adopt(store.Store) error     { return nil }
 
 // cluster answers as one with a single server would.
 type cluster struct {
-	late      atomic.Pointer[context.Context] // until it ends, links do not hear that their peering has changed
-	refused   atomic.Int64                    // commands
-	upgrading atomic.Bool                     // a server knows no fields that came later
-	heldBack  atomic.Int64                    // commands that were refused for that reason
-	deposed   atomic.Bool                     // the next command is lost with the leadership
-	crossed   atomic.Bool                     // a link writes just before the next peering is established
+	late    atomic.Pointer[context.Context] // until it ends, links do not hear that their peering has changed
+	refused atomic.Int64                    // commands
+	deposed atomic.Bool                     // the next command is lost with the leadership
+	crossed atomic.Bool                     // a link writes just before the next peering is established
 
 	t         *testing.T
 	name      string
@@ -167,10 +164,6 @@ func (c *cluster) Do(ctx context.Context, req *messages.Request) *messages.Respo
 		require.NoError(c.t, err)
 		if c.deposed.Swap(false) {
 			return &messages.Response{Code: messages.Unknown}
-		}
-		if c.upgrading.Load() && messages.CommandKind(req.Command) > level.Oldest {
-			c.heldBack.Add(1)
-			return &messages.Response{Code: messages.Refused, Reason: messages.ReasonNeedsUpgrade, Err: "finish the upgrade"}
 		}
 		w, ok := cmd.(*catalog.WritePeering)
 		if ok && w.Peering.State == catalog.PeeringEstablishing && c.crossed.Swap(false) {

@@ -1,7 +1,6 @@
 package peering
 
 import (
-	"fmt"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -43,20 +42,4 @@ func TestGatewayReachesOneOfTheAddresses(t *testing.T) {
 	conn, _, err := west.now().call(t.Context(), p, &frame{}, []string{gateway})
 	require.ErrorIs(t, err, errRefused, "east has responded, and knows no such key")
 	require.Nil(t, conn)
-}
-
-func TestAddressesThatWorkAreKept(t *testing.T) {
-	t.Parallel()
-	lan, wan := []string{"lan1", "lan2"}, []string{"wan1", "wan2"}
-	l := &link{external: lan, conn: &wire{address: "lan1"}}
-	require.Equal(t, []string{"wan1", "wan2", "lan2", "lan1"}, l.addressesAfter(&frame{Addresses: wan}),
-		"an earlier release names only its WAN addresses, and any of its servers may lead next")
-	require.Equal(t, []string{"lan1", "lan3"}, l.addressesAfter(&frame{Addresses: []string{"lan1", "lan3"}}))
-	require.Equal(t, wan, l.addressesAfter(&frame{Addresses: wan, AllAddresses: true}))
-
-	for i := range 100 {
-		l.external = l.addressesAfter(&frame{Addresses: []string{fmt.Sprint("wan", i)}})
-		require.Contains(t, l.external, "lan1")
-		require.LessOrEqual(t, len(l.external), 1+maxKept)
-	}
 }

@@ -13,7 +13,7 @@ import (
 	"concord/internal/telemetry"
 )
 
-// A new connection sends everything again, also with a peer of an earlier release. So a link resynchronises by ending.
+// A new connection sends everything again. So a link resynchronises by ending.
 var (
 	errRestored = errors.New("this cluster was restored from a snapshot, so both sides send their services again")
 	errDiverged = errors.New("the imported services differ from what the other cluster sent, so it sends them again")

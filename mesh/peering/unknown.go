@@ -51,8 +51,7 @@ func (r *register) mark(id string) string {
 
 func (r *register) marked(id string) bool { return len(id) > randomPart && r.mark(id) == id }
 
-// absent is the response to a peer whose peering is not in the register. An earlier release reads only Elsewhere and
-// Refused, and keeps dialling, too.
+// absent is the response to a peer whose peering is not in the register.
 func (r *register) absent(id string) *frame {
 	if r.marks && !r.marked(id) {
 		return &frame{Unknown: true, Elsewhere: true, Refused: errUnknown.Error()}

@@ -13,6 +13,8 @@ import (
 	"os"
 	"time"
 
+	"concord/internal/usertext"
+
 	"github.com/go-jose/go-jose/v4"
 
 	"concord/catalog/entry"
@@ -71,7 +73,7 @@ func (p *provider) source(ctx context.Context) ([]byte, error) {
 	case k == nil || k.Local == nil && k.Remote == nil:
 		return nil, errors.New("the config entry has none")
 	case k.Local != nil && k.Local.Filename != "":
-		return os.ReadFile(k.Local.Filename)
+		return usertext.ReadFile(k.Local.Filename)
 	case k.Local != nil:
 		return base64.StdEncoding.DecodeString(k.Local.JWKS)
 	}
@@ -113,7 +115,7 @@ func keysClient(r *entry.RemoteJWKS) (*http.Client, error) {
 	}
 	text := cmp.Or(os.Getenv(ca.EnvironmentVariable), decide.InlineCA(ca))
 	if ca.Filename != "" {
-		file, err := os.ReadFile(ca.Filename)
+		file, err := usertext.ReadPEM(ca.Filename)
 		if err != nil {
 			return nil, err
 		}

@@ -6,10 +6,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"time"
+
+	"concord/internal/usertext"
 )
 
 // reread is what some files say. Others may replace them, so that new certificates count without a restart.
@@ -45,7 +46,7 @@ func (r *reread[T]) look() (err error) {
 	r.looked = time.Now()
 	texts := make([][]byte, len(r.paths))
 	for i, path := range r.paths {
-		if texts[i], err = os.ReadFile(path); err != nil {
+		if texts[i], err = usertext.ReadPEM(path); err != nil {
 			return err
 		}
 	}

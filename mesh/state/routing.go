@@ -17,7 +17,7 @@ type Routing struct {
 	Chain *entry.Chain // see entry.Chain.ForPeers
 	// Endpoints are the proxies of each target, by its ID, or the mesh gateways that lead there.
 	Endpoints map[string][]Endpoint
-	// Protocol is that of the chain, if callers may rely on it. Earlier releases send none.
+	// Protocol is that of the chain, if callers may rely on it.
 	Protocol string `json:",omitempty"`
 }
 

@@ -88,7 +88,7 @@ func (s *State) newExchange(ctx context.Context, c Cluster) (*exchange, uint64, 
 	now, saved := clusterid.ID(id), clusterid.ID(s.Cluster)
 	x := &exchange{s: s, present: tokens, restored: epoch.Restore, keptFrom: math.MaxUint64,
 		own: saved != "" && (now == saved || now.Replaces(saved))}
-	if !epoch.Known() { // with servers of concord.2, any token may have come with a restore
+	if !epoch.Known() { // without an epoch, any token may have come with a restore
 		x.restored = math.MaxUint64
 	}
 	if x.restored <= s.Index {

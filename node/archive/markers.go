@@ -19,8 +19,8 @@ const (
 // metadata is a record of Consul's system metadata. Consul before 1.9 exits if it meets one.
 type metadata struct{ Key, Value string }
 
-// placeholder travels in the index records that are meant for Consul. Without it, concord.2 to concord.5 would take the
-// archive for Consul's, and its client agents too. It belongs to no gateway, so their leaders delete it at once.
+// placeholder travels in the index records that are meant for Consul. Stored archives have it, and a restore tells them
+// from Consul's by it.
 var placeholder = catalog.ConfigEntry{Kind: entry.Bound, Name: "(placeholder)",
 	Text: `{"Kind":"` + entry.Bound + `","Name":"(placeholder)"}`}
 

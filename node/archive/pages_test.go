@@ -31,22 +31,6 @@ func (c *cluster) beBusy(write func()) {
 	}
 }
 
-// closeWithLastPage makes the cluster close a snapshot as servers up to concord.6 do. Before concord.5 they ignore Keep.
-func (c *cluster) closeWithLastPage(knowsKeep bool) {
-	c.lose = func(req *wire.Request) *wire.Response {
-		q := pageQuery(req)
-		if q == nil || q.Releases() {
-			return nil
-		}
-		q.Keep = q.Keep && knowsKeep
-		resp := c.carry(req)
-		if resp.Answer != nil && resp.Answer.Value.(*catalog.SnapshotPage).Next == nil && !q.Keep {
-			c.carry(&wire.Request{Read: &wire.Read{Query: catalog.ReleaseSnapshot(q.ID)}})
-		}
-		return resp
-	}
-}
-
 func pageQuery(req *wire.Request) *catalog.SnapshotQuery {
 	if req.Read == nil {
 		return nil
@@ -70,7 +54,7 @@ func TestSaveUnderWritesIsOneState(t *testing.T) {
 		ttls map[string]time.Duration
 	}
 	for _, large := range []int{0, 8} {
-		for _, kind := range []string{"room", "no room", "concord.6"} {
+		for _, kind := range []string{"room", "no room"} {
 			t.Run(fmt.Sprint(large, " large values, ", kind), func(t *testing.T) {
 				from, to := newCluster(t), newCluster(t)
 				from.fill(large, 150<<10)
@@ -79,9 +63,7 @@ func TestSaveUnderWritesIsOneState(t *testing.T) {
 					from.putWithTTL("worker", time.Duration(1+len(states))*time.Minute)
 					states[from.m.Index()] = state{from.dump(t), ttlsOf(t, from)}
 				}
-				if from.beBusy(write); kind == "concord.6" {
-					from.closeWithLastPage(true)
-				}
+				from.beBusy(write)
 				s, err := saveWhile(t.Context(), from, wire.Default, t.TempDir(), func() bool { return kind != "no room" })
 				require.NoError(t, err)
 				var file bytes.Buffer
@@ -93,20 +75,6 @@ func TestSaveUnderWritesIsOneState(t *testing.T) {
 				require.Equal(t, states[s.Meta.Index].keys, to.dump(t))
 			})
 		}
-	}
-}
-
-func TestSaveFromServersThatIgnoreKeep(t *testing.T) {
-	t.Parallel()
-	for _, large := range []int{0, 8} {
-		from, to := newCluster(t), newCluster(t)
-		from.fill(large, 150<<10)
-		from.putWithTTL("worker", time.Minute)
-		from.closeWithLastPage(false)
-		_, err := restoreFrom(t.Context(), to, bytes.NewReader(save(t, from, "")), "")
-		require.NoError(t, err)
-		require.Equal(t, from.dump(t), to.dump(t))
-		require.Equal(t, map[string]time.Duration{"worker": time.Minute}, ttlsOf(t, to))
 	}
 }
 

@@ -85,7 +85,7 @@ func (s *Saved) mayRepeat(err error) bool {
 	return s.First != nil || refused.Response.Code == wire.Unknown // else the agent has already waited for a leader
 }
 
-// clusterOf asks for the ID of the cluster. Servers of concord.2 and earlier tell none.
+// clusterOf asks for the ID of the cluster.
 func clusterOf(ctx context.Context, c Cluster) (string, error) {
 	resp := c.Do(ctx, &wire.Request{Procedure: &wire.Peers{}})
 	if resp.Code != wire.OK || resp.Reply == nil {
@@ -146,7 +146,7 @@ func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) (err
 		return err
 	}
 	err = p.each(ctx, []byte{catalog.FirstKey}, []byte{catalog.LastKey}, func(rows []byte) error {
-		if p.first.Kept && s.reread == nil && !s.hasRoom() {
+		if s.reread == nil && !s.hasRoom() {
 			s.reread = func(to io.Writer) error { return copyPages(ctx, p, w.t.ttls, to) }
 			w.w.Reset(io.Discard)
 			if err := s.emptyFile(); err != nil {
@@ -189,9 +189,6 @@ func copyPages(ctx context.Context, p *pages, ttls map[string]*catalog.KeyTTL, t
 
 // keyTTLs reads the TTLs of keys. An archive has each TTL in the record of its key, but their table comes after the keys.
 func keyTTLs(ctx context.Context, p *pages) (map[string]*catalog.KeyTTL, error) {
-	if !p.first.Kept && len(p.first.Next) > 0 {
-		return presentKeyTTLs(ctx, p)
-	}
 	byKey := map[string]*catalog.KeyTTL{}
 	from, to := catalog.KeyTTLKeys()
 	return byKey, p.rows(ctx, from, to, func(_, value []byte) error {
@@ -201,21 +198,6 @@ func keyTTLs(ctx context.Context, p *pages) (map[string]*catalog.KeyTTL, error) 
 		}
 		return err
 	})
-}
-
-// presentKeyTTLs is for servers before concord.5, which close a snapshot with its last page, so that a reader cannot go
-// back to the keys. A key that was written since the first page loses its TTL.
-func presentKeyTTLs(ctx context.Context, p *pages) (map[string]*catalog.KeyTTL, error) {
-	resp := p.c.Do(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.KeyTTLsQuery{}, Consistency: p.mode}})
-	if resp.Code != wire.OK {
-		return nil, &RequestError{resp}
-	}
-	all, _ := resp.Answer.Value.([]*catalog.KeyTTL)
-	byKey := make(map[string]*catalog.KeyTTL, len(all))
-	for _, t := range all {
-		byKey[t.Key] = t
-	}
-	return byKey, nil
 }
 
 // Write writes the archive, once. The context and the cluster of Save must still work.

@@ -14,8 +14,7 @@ import (
 // damageFile is there if the server's state is unusable, or missing.
 const damageFile = "DAMAGED"
 
-// statelessNote is the text of that file while a server has only its log. Earlier releases refuse to start without a
-// state, but whatever the file says, it makes them set everything aside and recover.
+// statelessNote is the text of that file while a server has only its log.
 const statelessNote = "this server has kept its log, and waits for a state"
 
 func (d *Dir) notePath() string { return filepath.Join(d.Server(), damageFile) }

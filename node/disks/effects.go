@@ -50,7 +50,7 @@ type (
 		ID    raft.ID
 		Round *Round
 	}
-	// Stop ends the server with ErrStartEmpty or ErrDropState.
+	// Stop ends the server with ErrDropState.
 	Stop struct{ Err error }
 
 	// Checkup begins a checkup of another server now. Space.OnReport takes the result.

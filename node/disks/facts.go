@@ -69,14 +69,13 @@ type Settings struct {
 
 // Leader is what a server knows about the leader.
 type Leader struct {
-	ID    raft.ID // empty: none is known
-	Level uint8   // of its release
+	ID raft.ID // empty: none is known
 	// HasAddress tells that requests can be sent to the leader, and Heard that its messages also arrive.
 	HasAddress, Heard bool
 	// Stuck tells that the leader has reported a stuck disk or state machine.
 	Stuck bool
 	// NeedsThis tells that the leader has reported that its quorum needs this server. Only the leader sees who acknowledges
-	// entries, and a server that ignores entries misses the changes of membership. Up to concord.6, no leader reports it.
+	// entries, and a server that ignores entries misses the changes of membership.
 	NeedsThis bool
 }
 

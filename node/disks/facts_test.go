@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/store"
 	"concord/wire"
@@ -28,7 +27,7 @@ func (c cache) Term(index uint64) (uint64, bool) { return term, index >= uint64(
 func follower(changes ...func(*Facts)) *Facts {
 	f := &Facts{Now: now, Term: term, Applied: 1000, Terms: cache(0),
 		Settings: Settings{TrailingLogs: 10, ElectionTimeout: time.Second, CheckupInterval: 2 * time.Second},
-		Leader:   Leader{ID: "b", Level: level.Newest, HasAddress: true, Heard: true},
+		Leader:   Leader{ID: "b", HasAddress: true, Heard: true},
 		Config:   voters("a", "b", "c"), Members: Members{{ID: "a", Self: true, Voter: true}, healthy("b"), healthy("c")}}
 	f.Raft = raft.Status{ID: "a", Role: raft.Follower, Term: term, FirstIndex: 100, LastIndex: 1000, Config: f.Config}
 	for _, change := range changes {

@@ -1,19 +1,12 @@
 package disks
 
 import (
-	"errors"
 	"slices"
 	"time"
 
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/wire"
 )
-
-// ErrStartEmpty ends a server that has a log but no state, beside a leader of an earlier release. Such a leader sends
-// its state only to a server that lacks the log, too.
-var ErrStartEmpty = errors.New("this server has no state, and the leader runs an earlier release, which sends one only " +
-	"to an empty server")
 
 // RepairRetry is the time between two attempts at a step of a repair. Each attempt costs a pass over the state, or holds
 // up the writes.
@@ -86,7 +79,7 @@ func (r *Repair) Check(f *Facts) []Effect {
 // leaderCanReplace tells whether the leader has something better than a damaged state, and would send it.
 func (r *Repair) leaderCanReplace(f *Facts) bool {
 	l := f.Leader
-	return l.ID != "" && l.Level >= level.Concord5 && f.Now >= r.pauseAt && !f.Members.of(l.ID).Damaged && !l.Stuck
+	return l.ID != "" && f.Now >= r.pauseAt && !f.Members.of(l.ID).Damaged && !l.Stuck
 }
 
 func (r *Repair) setPaused(f *Facts, paused bool) []Effect {
@@ -123,19 +116,10 @@ func (r *Repair) OnHandOver(now time.Duration) []Effect {
 }
 
 func (r *Repair) checkMissing(f *Facts) []Effect {
-	switch st := &f.Raft; {
-	case st.Role == raft.Leader && st.TransferTo == "":
+	if st := &f.Raft; st.Role == raft.Leader && st.TransferTo == "" {
 		return append(promoteHolder(f), r.trySpare(f, st.Config.Cluster, st.Term)...)
-	case f.Leader.Heard && f.Leader.Level < level.Concord5 && othersCommit(f.Members):
-		return []Effect{Stop{ErrStartEmpty}}
 	}
 	return nil
-}
-
-// othersCommit tells whether the cluster can do without this server's log.
-func othersCommit(members Members) bool {
-	isOtherVoter := func(m Member) bool { return m.Voter && !m.Self }
-	return 2*members.count(func(m Member) bool { return isOtherVoter(m) && m.isWhole() }) > members.count(isOtherVoter)
 }
 
 // promoteHolder gives a vote to a nonvoter that has a state, if no voter has one, so that Raft can hand over to that

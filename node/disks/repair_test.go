@@ -6,15 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/store"
 	"concord/wire"
 )
 
-func earlierLeader(f *Facts) { f.Leader.Level = level.Concord4 }
-func damagedB(f *Facts)      { f.Members[1].Damaged = true }
-func silentC(f *Facts)       { f.Members[2].Missed, f.Members[2].Responds = true, false }
+func damagedB(f *Facts) { f.Members[1].Damaged = true }
+func silentC(f *Facts)  { f.Members[2].Missed, f.Members[2].Responds = true, false }
 
 func noRoomForACopy(f *Facts) {
 	f.Disk = withRoom(0)
@@ -31,22 +29,18 @@ func TestNextStepOfARepair(t *testing.T) {
 		want          []Effect
 		prefersLeader bool
 	}{
-		"a whole follower":              {Repair{}, follower(), nil, false},
-		"a whole leader":                {Repair{}, leader(), nil, false},
-		"damaged":                       {broken, follower(), pause, true},
-		"so is the leader":              {broken, follower(damagedB), nil, false},
-		"there is no leader":            {broken, follower(func(f *Facts) { f.Leader.ID = "" }), nil, false},
-		"the leader is stuck":           {broken, follower(func(f *Facts) { f.Leader.Stuck = true }), nil, true},
-		"the leader is earlier":         {broken, follower(earlierLeader), nil, true},
-		"a copy has no room":            {broken, follower(noRoomForACopy), nil, true},
-		"the copy has taken that room":  {paused, follower(noRoomForACopy), nil, true},
-		"the leader is damaged by now":  {paused, follower(damagedB), resume, false},
-		"a damaged leader":              {broken, leader(damagedB), []Effect{HandOver{DamagedState, []raft.ID{"c"}}}, false},
-		"no follower is whole":          {broken, leader(damagedB, silentC), nil, false},
-		"missing":                       {missing, follower(), nil, true},
-		"missing, the leader earlier":   {missing, follower(earlierLeader), []Effect{Stop{ErrStartEmpty}}, true},
-		"and the quorum needs this log": {missing, follower(earlierLeader, silentC), nil, true},
-		"and that leader is not heard":  {missing, follower(earlierLeader, func(f *Facts) { f.Leader.Heard = false }), nil, true},
+		"a whole follower":             {Repair{}, follower(), nil, false},
+		"a whole leader":               {Repair{}, leader(), nil, false},
+		"damaged":                      {broken, follower(), pause, true},
+		"so is the leader":             {broken, follower(damagedB), nil, false},
+		"there is no leader":           {broken, follower(func(f *Facts) { f.Leader.ID = "" }), nil, false},
+		"the leader is stuck":          {broken, follower(func(f *Facts) { f.Leader.Stuck = true }), nil, true},
+		"a copy has no room":           {broken, follower(noRoomForACopy), nil, true},
+		"the copy has taken that room": {paused, follower(noRoomForACopy), nil, true},
+		"the leader is damaged by now": {paused, follower(damagedB), resume, false},
+		"a damaged leader":             {broken, leader(damagedB), []Effect{HandOver{DamagedState, []raft.ID{"c"}}}, false},
+		"no follower is whole":         {broken, leader(damagedB, silentC), nil, false},
+		"missing":                      {missing, follower(), nil, true},
 	} {
 		require.Equal(t, x.want, quiet(x.r.Check(x.f)), name)
 		require.Equal(t, x.prefersLeader, x.r.PrefersLeader(), name)
@@ -173,7 +167,6 @@ func TestWhoWantsToDropItsState(t *testing.T) {
 		"a snapshot did not fit":          {Repair{shortage: refused}, follower(), true},
 		"that was in an earlier term":     {Repair{shortage: refused}, follower(func(f *Facts) { f.Term++ }), false},
 		"that was long ago":               {Repair{shortage: refused}, follower(func(f *Facts) { f.Now += time.Second }), false},
-		"the leader is earlier":           {Repair{shortage: refused}, follower(earlierLeader), false},
 		"the log is damaged":              {Repair{shortage: refused, LogDamage: damaged}, follower(), false},
 		"the log is complete":             {Repair{shortage: refused}, follower(func(f *Facts) { f.Raft.FirstIndex = 1 }), false},
 		"the disk is exhausted":           {Repair{shortage: refused}, follower(exhausted), true},

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"concord/catalog/level"
 	"concord/raft"
 	"concord/raft/quorum"
 	"concord/wire"
@@ -76,7 +75,7 @@ func (r *Repair) wantsDrop(f *Facts) bool {
 	switch {
 	case !r.LacksRoom(f.Now, f.Term) && (!r.IsNeeded() || r.IsStateless() || f.Disk.fitsCopy()):
 		return false
-	case f.Leader.ID == "" || f.Leads || f.Leader.Level < level.Concord5:
+	case f.Leader.ID == "" || f.Leads:
 		return false
 	case r.LogDamage != nil && r.LogDamage() != nil: // a restart would cost the log
 		return false

@@ -43,8 +43,6 @@ const (
 type Term interface {
 	// Lasts reports whether the server still leads in this term.
 	Lasts() bool
-	// Permits reports whether the log may get a command that needs a format level.
-	Permits(needs uint8) bool
 	// Propose appends a command to the log in this term, or fails. It is never forwarded to a later leader.
 	Propose(cmd catalog.Command, done func(*wire.Response))
 }

@@ -25,11 +25,9 @@ func (e *Expiry) expireToken(l Leadership, x timeout) {
 		e.propose(l, x, &catalog.EndTokens{}, func() { e.rescan(x.name) })
 	case stored.name != x.name || stored.until != x.until:
 		e.rescan(x.name)
-	case l.Permits(catalog.SinceReplacements):
+	default:
 		end := &catalog.EndTokens{Accessors: []string{x.name}, ExpiredBy: time.Unix(0, int64(x.until))}
 		e.propose(l, x, end, func() { e.rescan(x.name) })
-	default:
-		e.propose(l, x, x.by, func() {})
 	}
 }
 

@@ -40,7 +40,11 @@ func (x *expiring) run(d time.Duration, outcome *wire.Response) (ended []string)
 		case len(x.reads) > 0:
 			x.answer(x.stored)
 		case len(x.proposals) > 0:
-			ended = append(ended, x.decide(outcome).(*catalog.EndTokens).Accessors...)
+			end := x.decide(outcome).(*catalog.EndTokens)
+			ended = append(ended, end.Accessors...)
+			if outcome == applied && len(end.Accessors) > 0 && !x.stored[0].ExpirationTime.After(end.ExpiredBy) {
+				x.stored = nil
+			}
 		case x.Tokens.Deadline() <= end:
 			x.tick(x.Tokens)
 		default:
@@ -105,7 +109,6 @@ func TestExpiryOfATokenIsRetried(t *testing.T) {
 func TestExpiryNamesTheTimeOfItsToken(t *testing.T) {
 	t.Parallel()
 	x := newExpiring()
-	x.format = catalog.SinceReplacements
 	old := x.stored[0]
 	x.tick(x.Tokens)
 	x.create(time.Hour)

@@ -17,8 +17,6 @@ import (
 
 // fake is a server without Raft, gossip or a catalog. The test responds to its reads and proposals.
 type fake struct {
-	format uint8
-
 	*Set
 	now       time.Duration
 	term      int // 0: it does not lead
@@ -171,8 +169,6 @@ type fakeTerm struct {
 }
 
 func (t fakeTerm) Lasts() bool { return t.f.term == t.term }
-
-func (t fakeTerm) Permits(needs uint8) bool { return needs <= t.f.format }
 
 func (t fakeTerm) Propose(cmd catalog.Command, done func(*wire.Response)) {
 	t.f.proposals = append(t.f.proposals, proposal{cmd, done})

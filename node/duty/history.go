@@ -8,7 +8,7 @@ import (
 )
 
 // History records each election in the history, and expires its old records (catalog/DESIGN.md). It proposes nothing
-// while the history is off, because an earlier release could not apply that.
+// while the history is off.
 type History struct {
 	base
 	on      bool // as of the applied state

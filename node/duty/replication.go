@@ -48,10 +48,9 @@ type progress struct {
 	// kept is what stays although the primary lacks it, as of its last response.
 	kept catalog.KeptThrough
 
-	waiting *wire.Read   // the blocking query that is under way
-	spoilt  resyncReason // what has changed the replicas here since this step began
-	// When to compare digests, and when the records, if the primary datacenter has no digests.
-	checkAt, compareAt time.Duration
+	waiting *wire.Read    // the blocking query that is under way
+	spoilt  resyncReason  // what has changed the replicas here since this step began
+	checkAt time.Duration // when to compare digests
 
 	backoff backoff
 	status  wire.Replication
@@ -76,7 +75,6 @@ type resyncReason string
 
 const (
 	restoredHere  resyncReason = "this datacenter was restored from a snapshot"
-	methodDeleted resyncReason = "the deletion of an auth method may have deleted replicated tokens"
 	replacedThere resyncReason = "the primary datacenter was restored, rebuilt or recovered"
 	diverged      resyncReason = "the periodic comparison found records that differ from the primary datacenter's"
 )
@@ -84,10 +82,6 @@ const (
 const (
 	// checkInterval is the time between two comparisons of digests.
 	checkInterval = time.Minute
-	// A primary datacenter of an earlier release has neither digests nor epochs. So all records are compared after each
-	// compareInterval, and requests wait only for blindWait, after which a falling index shows.
-	compareInterval = 5 * time.Minute
-	blindWait       = 10 * time.Second
 	// afterAll is an index since which nothing has changed.
 	afterAll = 1 << 63
 )
@@ -149,9 +143,6 @@ func (r *replica) Tick(l Leadership) {
 func (r *replica) await(l Leadership) {
 	read := &wire.Read{Query: r.records.changes(r.since, 0), Consistency: wire.Stale, MinIndex: r.since,
 		Cluster: r.epoch.Cluster, Wait: r.checkAt - l.Now()}
-	if !r.epoch.Known() {
-		read.Wait = min(read.Wait, blindWait)
-	}
 	onResponse := r.onResponse(l, func(l Leadership, resp *wire.Response) {
 		if r.diverges(resp) {
 			r.checkAt, r.at = l.Now(), l.Now()
@@ -201,12 +192,6 @@ func (r *replica) check(l Leadership) {
 			return
 		}
 		r.advance(l, theirs, func(l Leadership) {
-			if theirs.Digest == "" {
-				if r.caughtUp(theirs.Index); l.Now() >= r.compareAt {
-					r.since, r.why = 0, diverged
-				}
-				return
-			}
 			r.readOwn(l, r.records.changes(afterAll, wall), func(_ Leadership, own *wire.Response) {
 				if own.Answer.Digest != theirs.Digest {
 					r.resync(diverged)
@@ -304,7 +289,7 @@ func repair[C catalog.Command](r *replica, l Leadership, commands []C, differing
 		if !r.records.paged() { // a page has the index of the whole state
 			r.seen = theirs.Index
 		}
-		r.checkAt, r.compareAt = l.Now()+checkInterval, l.Now()+compareInterval
+		r.checkAt = l.Now() + checkInterval
 		r.caughtUp(theirs.Index)
 	})
 }

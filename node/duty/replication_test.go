@@ -89,19 +89,6 @@ func TestRestoreOfThePrimaryDuringAnOutageRechecksTokens(t *testing.T) {
 	}
 }
 
-func TestPrimaryWithoutDigestsIsComparedPeriodically(t *testing.T) {
-	t.Parallel()
-	f, r := replicating(catalog.Epoch{})
-	same := aclsAt(catalog.Epoch{}, 10)
-	f.now += compareInterval
-	f.tick(r)
-	require.True(t, f.reads[0].Read.Query.(*catalog.ACLChangesQuery).Digest)
-	f.answer(same)
-	f.tick(r, same, &catalog.ACLChanges{})
-	require.Empty(t, f.reads)
-	require.Empty(t, f.lines, "nothing has differed")
-}
-
 func TestEntriesAreComparedAgainAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	f, l := newFake(Config{ReplicatesEntries: true})

@@ -128,9 +128,6 @@ func (s *Set) OnRestore() {
 	s.Reconciler.Soon()
 }
 
-// OnReplicasDeleted brings back the replicated tokens that were deleted with a local auth method of the same name.
-func (s *Set) OnReplicasDeleted() { s.ACLReplica.changedHere(methodDeleted) }
-
 // OnClockJump restarts the timeouts that the monotonic clock measures, because that clock may be wrong.
 func (s *Set) OnClockJump() {
 	s.Sessions.restartAll()

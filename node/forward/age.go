@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"concord/catalog"
-	"concord/catalog/level"
 	"concord/transport"
 	"concord/wire"
 )
@@ -157,9 +156,9 @@ func (f *Forwarder) askAge(server transport.Addr, datacenter string, waiting []s
 	f.send(&Call{Req: req, Done: done, Deadline: f.now + limit, routine: true}, server)
 }
 
-// ageIn reads the response to askAge. Earlier releases tell no age, so they are never known to be fresher.
+// ageIn reads the response to askAge.
 func ageIn(resp *wire.Response) (age time.Duration, known bool) {
-	if resp.Code != wire.OK || resp.Reply == nil || resp.Reply.Level < level.Concord5 {
+	if resp.Code != wire.OK || resp.Reply == nil {
 		return UnknownAge, false
 	}
 	return resp.LastContact, true

@@ -101,7 +101,6 @@ type attempt struct {
 	watch   watch
 	lost    bool // it has ended, or its target does not have it
 	abroad  bool // the target is in another datacenter
-	asRead  bool // see Forwarder.relaysAsRead
 }
 
 // retries is what the earlier attempts of a call have shown.

@@ -88,7 +88,6 @@ func (f *Forwarder) sendCancellations() {
 		if k.at <= f.now {
 			f.lastID++
 			n := min(len(k.untold), wire.MaxCanceled)
-			// To an earlier release the request looks empty. With no hops left, it refuses that without asking its leader.
 			req := wire.Request{ID: f.lastID, Hops: math.MaxUint8, Datacenter: k.datacenter, Canceled: k.untold[:n]}
 			k.untold, k.id, k.at = k.untold[n:], f.lastID, f.now+maxConnect
 			f.host.Agent.Send(k.server, req, false)

@@ -17,7 +17,7 @@ func (f *Forwarder) askConnection(c *Call) {
 		return
 	}
 	s := f.sourceOf(c)
-	if s.connection.asked || !f.tellsAge(s.addr) {
+	if s.connection.asked {
 		return
 	}
 	s.connection = connection{asked: true}

@@ -1,7 +1,5 @@
 package forward
 
-import "cmp"
-
 // A retry can reach the leader while the first attempt still waits to be committed, and so has no receipt yet. The
 // retry then waits until the first attempt has ended, and is routed again.
 
@@ -14,7 +12,7 @@ type run struct {
 // deduplicate keeps a leader from beginning with a write twice. It reports false if the write is new. A new leader
 // cannot know that until it has the receipts of all earlier terms.
 func (f *Forwarder) deduplicate(c *Call, v View) bool {
-	switch first := cmp.Or(f.running[c.Write.ID], f.running[c.Write.OtherID]); {
+	switch first := f.running[c.Write.ID]; {
 	case !v.CaughtUp:
 		f.hold(c)
 	case first != nil:

@@ -17,15 +17,9 @@ func NoLeader() *wire.Response {
 	return &wire.Response{Code: wire.NoLeader, Reason: wire.ReasonNoLeader, Err: "No cluster leader"}
 }
 
-// EmptyRequest is the response to a request that asks for nothing, or that would look so to an earlier release.
+// EmptyRequest is the response to a request that asks for nothing.
 func EmptyRequest() *wire.Response {
 	return &wire.Response{Code: wire.Refused, Reason: wire.ReasonEmptyRequest, Err: wire.NothingAsked}
-}
-
-// NoKeys is the response to a write that needs its ID, while a server does not know IDs.
-func NoKeys() *wire.Response {
-	return &wire.Response{Code: wire.Overloaded,
-		Err: "a server runs an earlier release that does not support idempotency keys: upgrade all servers first"}
 }
 
 func noPath() *wire.Response {

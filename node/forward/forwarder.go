@@ -53,11 +53,11 @@ type Forwarder struct {
 	held    heldCalls
 	wakeAt  time.Duration // when to route the held calls again, even if no leader has appeared
 	sent    map[uint64]*Call
-	writes  map[wire.WriteID]*Call     // the writes among them, each with its latest call
-	bytes   int                        // of the commands of the sent calls
-	bulk    int                        // see BulkBytes
-	checkAt time.Duration              // when to look for overdue attempts
-	doubts  tick.Queue[uint64]         // when to check the release of an attempt's target
+	writes  map[wire.WriteID]*Call // the writes among them, each with its latest call
+	bytes   int                    // of the commands of the sent calls
+	bulk    int                    // see BulkBytes
+	checkAt time.Duration          // when to look for overdue attempts
+
 	earlier map[uint64]*earlierAttempt // attempts that were given up
 	running map[wire.WriteID]*Call     // the writes that this leader works on, in this term
 	seeking bool                       // see seekServer
@@ -89,14 +89,13 @@ func (f *Forwarder) Advance(now, wall time.Duration) { f.now, f.wall = now, wall
 
 // NextDeadline is when Tick is due.
 func (f *Forwarder) NextDeadline() time.Duration {
-	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.doubts.Next(), f.parking.sweepAt, f.liveness.watches.Next(),
+	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.parking.sweepAt, f.liveness.watches.Next(),
 		f.liveness.polls.Next(), f.waiting.sweepAt, f.canceling.at)
 }
 
 // Tick fires the timers that are due.
 func (f *Forwarder) Tick() {
 	f.checkOverdue()
-	f.checkLevels()
 	f.checkSilences()
 	f.checkPolls()
 	f.sweep()

@@ -36,7 +36,7 @@ const (
 
 // Server is what a server has beyond a client agent.
 //
-// A server that takes a call, by Serve, Replay or Screen, has it until it calls the Forwarder's Respond, Retry or
+// A server that takes a call, by Serve or Replay, has it until it calls the Forwarder's Respond, Retry or
 // Route. It may do so at once. It may also deliver the response to a read itself.
 type Server interface {
 	// View describes this server's place in the cluster.
@@ -45,7 +45,7 @@ type Server interface {
 	Fresh() time.Duration
 	// OnStandIn routes the blocking queries again for which GoesToStandIn now holds.
 	OnStandIn()
-	// LeaderLevel is the format level of View.Leader. It is level.Oldest for concord.2 too, until gossip tells more.
+	// LeaderLevel is the format level of View.Leader.
 	LeaderLevel() uint8
 	// Peers are the other servers of the cluster.
 	Peers() []transport.Addr
@@ -61,8 +61,6 @@ type Server interface {
 	Serve(*Call)
 	// Replay takes a write unless it is certainly new, and reports whether it did. Only a leader is asked.
 	Replay(*Call) bool
-	// Screen takes a command that this follower must check before it goes to the leader, and reports whether it did.
-	Screen(*Call) bool
 }
 
 // View is what a server knows of the leader. A client agent has the zero value.

@@ -38,10 +38,7 @@ func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
 		req.Datacenter = cmp.Or(r.parkedIn, req.Datacenter)
 	}
 	switch {
-	case f.relaysAsRead(c):
-		c.attempt.asRead, req.Until = true, 0
-		return
-	case c.relayed && c.times.startBy == 0: // an earlier release has sent it
+	case c.relayed && c.times.startBy == 0: // its first agent has set no time
 		return
 	case c.relayed:
 		left = c.times.startBy - f.elapsed()
@@ -239,7 +236,7 @@ func (f *Forwarder) Delegate(c *Call, datacenter string, done func(*wire.Respons
 	req.Write.Age = f.Age(c)
 	startBy := cmp.Or(c.times.startBy, f.elapsed()+MaxTransit)
 	return &Call{Req: req, relayed: true, times: times{startBy: startBy}, Done: func(resp *wire.Response) {
-		if !c.relayed && (resp.Code == wire.Late || resp.Why() == wire.ReasonEmptyRequest) {
+		if !c.relayed && resp.Code == wire.Late {
 			f.step(c, response, input{resp: resp})
 			return
 		}

@@ -44,9 +44,6 @@ func (f *Forwarder) onResponse(c *Call, in input) {
 	if resp.Why() == wire.ReasonMayBeApplied {
 		c.noteUnknown(resp)
 	}
-	if c.attempt.asRead {
-		resp = doubtFailure(resp)
-	}
 	f.resendOrRespond(c, resp)
 }
 
@@ -69,8 +66,6 @@ func (f *Forwarder) resendOrRespond(c *Call, resp *wire.Response) {
 	case resp.Code == wire.Missing && c.Req.Command != nil: // the attempt had only the ID, and the write is new
 		c.retries.idOnly, c.retries.parkedIn = false, ""
 		f.route(c)
-	case resp.Why() == wire.ReasonEmptyRequest && c.Write.HasID():
-		f.dropID(c)
 	case resp.Why() == wire.ReasonUnreadable && c.needs > level.Oldest:
 		f.passOver(c)
 	case resp.Code == wire.NotLeader && f.now < c.times.holdUntil:
@@ -231,28 +226,4 @@ func (f *Forwarder) abandon(c *Call, why clientState) {
 		c.state = done
 	}
 	f.release(c)
-}
-
-// nextHopKnowsIDs reports whether all live servers that may get a call next know write IDs. That only saves a refusal,
-// because gossip may be out of date.
-func (f *Forwarder) nextHopKnowsIDs(c *Call) bool {
-	if f.crosses(c.Req) {
-		return f.host.Remote.KnowIDs(c.Req.Datacenter)
-	}
-	return f.host.Local.KnowIDs()
-}
-
-// dropID sends a write without its ID, because a server of a release without IDs is on its way. Only the first agent
-// can do that, and only if nothing depends on the ID yet.
-func (f *Forwarder) dropID(c *Call) {
-	f.stopRunning(c)
-	switch {
-	case c.relayed:
-		f.respond(c, EmptyRequest())
-	case c.Write.Key != nil || c.retries.unknownOutcome != "":
-		f.respond(c, NoKeys())
-	default:
-		c.Write, c.retries.idOnly = wire.Write{}, false
-		f.route(c)
-	}
 }

@@ -84,7 +84,7 @@ func (f *Forwarder) sendToServer(c *Call) {
 	case target == "" || target == f.Addr:
 		f.hold(c)
 	case f.refuseUnreadable(c, target):
-	case !f.isServer() || !f.host.Server.Screen(c):
+	default:
 		f.send(c, target)
 	}
 }

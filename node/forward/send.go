@@ -18,10 +18,6 @@ const (
 
 // send begins an attempt.
 func (f *Forwarder) send(c *Call, target transport.Addr) {
-	if c.Write.HasID() && !f.nextHopKnowsIDs(c) {
-		f.dropID(c)
-		return
-	}
 	if c.Trail.End("route", f.now); f.resume(c, target) {
 		return
 	}
@@ -45,7 +41,6 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	f.await(c)
 	f.expectResponse(c)
 	f.timeProbe(c)
-	f.doubtLevel(c)
 	req.Read = f.forwardedRead(c)
 	if wait := waitOf(&req); wait != nil {
 		*wait = max(0, c.BlockUntil-f.now)

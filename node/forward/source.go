@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"concord/catalog/level"
 	"concord/transport"
 	"concord/wire"
 )
@@ -50,12 +49,6 @@ func (f *Forwarder) goesAbroad(c *Call) bool {
 	return f.crosses(c.Req) && !f.isDetour(c.attempt.target, c.Req)
 }
 
-// tellsAge reports whether a server may be of a release that tells its age.
-func (f *Forwarder) tellsAge(server transport.Addr) bool {
-	has, _ := f.levelOf(server)
-	return has == 0 || has >= level.Concord5
-}
-
 // probeSource asks a source for its age. The probe takes the connection of the reads, so its response proves that no
 // earlier one is stuck. It may wait there behind a large response, so a server is silent only if it also misses a probe
 // on the connection for urgent requests.
@@ -87,7 +80,7 @@ func (f *Forwarder) onSourceProbed(s *source, resp *wire.Response) {
 	case !responded(resp):
 		f.noteSilent(s.addr)
 		f.compareSource(s, UnknownAge)
-	case !known: // it is too busy to tell, or of an earlier release
+	case !known: // it is too busy to tell
 		f.restSource(s, comparisonInterval)
 	case age >= MaxAge:
 		s.begin(f.now + comparisonHold)
@@ -115,7 +108,7 @@ type oldResponse struct {
 // server is fresher. It does so only once for each read.
 func (f *Forwarder) holdIfOld(c *Call, resp *wire.Response) bool {
 	ofTarget := !f.forOtherDatacenter(c.Req) || f.goesAbroad(c)
-	if resp.LastContact < MaxAge || !MayMove(c.Req) || !ofTarget || !f.tellsAge(c.attempt.target) {
+	if resp.LastContact < MaxAge || !MayMove(c.Req) || !ofTarget {
 		return false
 	}
 	s, network := f.sourceOf(c), f.host.Clock.RoundTrip(c.attempt.target)

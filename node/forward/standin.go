@@ -83,7 +83,7 @@ func (f *Forwarder) relayStale(c *Call) bool {
 	if s.server == "" {
 		return f.holdForComparison(c, &s.suspicion, age)
 	}
-	if c.needs = c.Req.Level(); f.obstacle(c, s.server) != "" {
+	if c.needs = c.Req.Level(); f.isTooOld(c, s.server) {
 		return false
 	}
 	f.renewHold(c)

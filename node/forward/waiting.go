@@ -30,7 +30,6 @@ type readers struct {
 	since       time.Duration // when the first was sent; never: there is none
 	datacenters []string      // of the blocking stale reads
 	relayed     bool          // another agent has sent one of those
-	earlier     bool          // the source is of an earlier release, which tells no age
 }
 
 // asker is a call of Confirm or Confirmed.
@@ -127,10 +126,7 @@ func (f *Forwarder) sweep() {
 
 func (f *Forwarder) countReader(s *source, c *Call) {
 	r, datacenter := &s.readers, f.named(c.Req.Datacenter)
-	if r.since == never {
-		r.earlier = !f.tellsAge(s.addr)
-	}
-	if r.since = min(r.since, c.attempt.sent); !blocksStale(c) || r.earlier {
+	if r.since = min(r.since, c.attempt.sent); !blocksStale(c) {
 		return
 	}
 	if r.relayed = r.relayed || c.relayed; !slices.Contains(r.datacenters, datacenter) {
@@ -160,11 +156,11 @@ func (s *source) arrivalOf(c *Call, now time.Duration) time.Duration {
 // attend probes a source if that is due, and forgets one that no longer matters.
 func (f *Forwarder) attend(s *source) {
 	due, r := s.probeAt, &s.readers
-	switch has, _ := f.levelOf(s.addr); {
+	switch {
 	case s.busy:
 		return
-	case s.old && has != 0 && f.tellsAge(s.addr): // the comparisons go on, so that no further read has to wait for one
-	case r.since == never || r.earlier:
+	case s.old && f.levelOf(s.addr) != 0: // the comparisons go on, so that no further read has to wait for one
+	case r.since == never:
 		delete(f.waiting.sources, s.addr)
 		return
 	case slices.ContainsFunc(f.waiting.askers, func(a asker) bool { return a.hastens(s) }):
@@ -220,7 +216,7 @@ func (f *Forwarder) confirmedUntil(of audience) time.Duration {
 }
 
 // Confirm probes the servers at which stale reads for a datacenter wait, and then calls done with a time. Each such
-// read that began before that time has missed no commit up to it. Servers of earlier releases count as current.
+// read that began before that time has missed no commit up to it.
 func (f *Forwarder) Confirm(datacenter string, done func(time.Duration)) {
 	f.addAsker(asker{f.named(datacenter), f.now, true, done})
 }

@@ -33,8 +33,8 @@ import (
 //	delegate X                  X lets dc2 apply them
 //	elect X                     all servers learn that X leads; "nobody" is allowed
 //	wake X                      X routes its held calls again
-//	cutoff X, old X             X no longer hears its leader; X is of a release without write IDs
-//	mute X                      X is of a release that confirms no write in an inquiry
+//	cutoff X, old X             X no longer hears its leader; X refuses writes
+//	mute X                      X confirms no write in an inquiry
 //	forget X Y                  X does not know the clock of Y
 //	cut X Y, stall X Y, mend X Y   messages from X to Y are lost, are delayed, or arrive again
 //	break X Y, fail X Y         X loses its connection to Y, with what is stalled in it; Y fails in gossip

@@ -37,8 +37,6 @@ type Server struct {
 	// Cluster is empty if it has none yet. Restored is as in Affiliation, and Replaces as in Config.
 	Cluster, Replaces clusterid.ID
 	Restored          string
-	// Early tells that it runs concord.2 or earlier, which names its cluster only in gossip, and without lineage.
-	Early bool
 }
 
 // Config describes an agent.

@@ -23,7 +23,7 @@ func (a *Agent) kinship(o *Other) kinship {
 	restored := id.Root() != a.Pool.Root() && (o.Restored == a.Pool.Root() || slices.Contains(a.Origins, o.Restored))
 	named := o.Via.IsValid() && len(a.RetryJoin) == 0 || slices.Contains(a.Named, o.Via)
 	switch {
-	case id.Pending() && !o.Early:
+	case id.Pending():
 		return stranger
 	case !a.HasData() && named && o.Replaces == a.Pool:
 		return heir
@@ -33,7 +33,7 @@ func (a *Agent) kinship(o *Other) kinship {
 		return successor
 	case a.HasData():
 		return stranger
-	case o.verified && (id.Heir() || id.HasAncestors()), o.Early && o.Related && o.Via == o.Gossip:
+	case o.verified && (id.Heir() || id.HasAncestors()):
 		return heir
 	case named && (restored || a.hasAllNames(id)):
 		return heir

@@ -40,7 +40,7 @@ func (a *Agent) OnClaim(now time.Duration, s Server) {
 	if _, asked := a.asked[claim]; asked || s.Cluster == "" || !s.State.IsLive() || len(a.asked) >= maxKnown {
 		return
 	}
-	if a.asked[claim] = now; s.Cluster.Root() == a.Pool.Root() && !s.Early {
+	if a.asked[claim] = now; s.Cluster.Root() == a.Pool.Root() {
 		a.Claimed = remember(a.Claimed, s.Addr)
 		a.host.Ask(s)
 		return
@@ -71,9 +71,6 @@ func (a *Agent) OnOwnReply(at netip.AddrPort) {
 // OnResponse takes a server's response to Ask: its cluster, and whether it has a leader.
 func (a *Agent) OnResponse(now time.Duration, s Server, id clusterid.ID, hasLeader bool) {
 	a.now = now
-	if s.Early && !a.Refuses(now, s.ID) {
-		id = s.Cluster
-	}
 	switch own := a.Cluster; {
 	case !a.Server && a.Pool == "" && id.Named(): // gossip has not brought the ID yet
 		a.SetCluster(id)
@@ -106,9 +103,7 @@ func (a *Agent) meet(o Other) {
 	if inPool && a.Cluster.Matches(o.Cluster) {
 		return
 	}
-	// An early release gives a recovered cluster an unrelated ID. Only the server itself shows the common origin.
-	wasOurs := func(s Server) bool { return s.ID == o.ID && (a.HasData() || s.Addr == o.Addr) }
-	o.at, o.Related = a.now, inPool || o.Early && slices.ContainsFunc(a.host.Servers(), wasOurs)
+	o.at, o.Related = a.now, inPool
 	for _, p := range a.others {
 		if p.ID == o.ID && p.Cluster == o.Cluster {
 			if o.Related = o.Related || p.Related; p.Via.IsValid() && !o.Via.IsValid() {
@@ -117,9 +112,6 @@ func (a *Agent) meet(o Other) {
 		}
 	}
 	a.others = remember(slices.DeleteFunc(a.others, func(p Other) bool { return p.ID == o.ID }), o)
-	if o.Early && o.Related && !o.Via.IsValid() {
-		a.host.Contact(o.Gossip) // it can prove nothing but that it responds there
-	}
 	if o.verified {
 		a.recheckAt = min(a.recheckAt, a.now+recheckInterval)
 		a.host.Expel(o.Gossip) // what it was before
@@ -127,7 +119,7 @@ func (a *Agent) meet(o Other) {
 	if a.liveServer().ID == "" {
 		a.alone = min(a.alone, a.now)
 	}
-	if o.Via.IsValid() && (o.Cluster.Named() || o.Early) { // a recovery counts once it has had a leader
+	if o.Via.IsValid() && o.Cluster.Named() { // a recovery counts once it has had a leader
 		a.step(met, &o)
 	}
 	if a.state != fenced {

@@ -163,7 +163,7 @@ func (a *Agent) move(o *Other, lost clusterid.Lost, why string) {
 	if o.ID != "" {
 		a.Servers = []string{o.Name}
 	}
-	if a.Lost = lost; a.endsLoss(o.Server) || o.Early { // an early release does not tell a recovery from a new cluster
+	if a.Lost = lost; a.endsLoss(o.Server) {
 		a.Lost = ""
 	}
 	a.save()

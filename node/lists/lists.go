@@ -123,7 +123,7 @@ func (c *Copies) Complete(now time.Duration, caller uint64, resp *wire.Response)
 // contentOf returns the list that an answer stands for, or nil if that makes no sense for the read.
 func (c *Copies) contentOf(r *read, a *catalog.Answer) *content {
 	changes, partial := a.Value.(*catalog.Changes)
-	if !partial && a.Version.Index == 0 { // it is a page, or comes from an earlier release
+	if !partial && a.Version.Index == 0 { // it is a page, or has no version
 		return &content{list: a.Value}
 	}
 	if !partial {

@@ -9,7 +9,7 @@ import (
 )
 
 // ComebackTime is how long the leader waits for the sync of an agent whose node has failed and is back in gossip
-// (node/duty/DESIGN.md). It covers the 3 s by which Consul's agents and earlier releases delay theirs.
+// (node/duty/DESIGN.md). It covers the 3 s by which Consul's agents delay theirs.
 const ComebackTime = 4 * time.Second
 
 // comeback is the agent's part in making its node healthy: it syncs, and then reports that to the leader.

@@ -40,12 +40,8 @@ func (m *Machine) readPage(q *catalog.SnapshotQuery) (catalog.Answer, uint64, er
 	if err != nil {
 		return catalog.Answer{}, 0, fmt.Errorf("read snapshot: %w", err)
 	}
-	chunk, err = q.ForReader(chunk)
-	if next == nil && !q.Keep || err != nil {
+	if next == nil && !q.Keep {
 		s.idle, s.finished = finishedIdle, true
-	}
-	if err != nil {
-		return catalog.Answer{}, 0, err
 	}
 	index := s.line.index(s.meta.Index)
 	page := &catalog.SnapshotPage{Index: index, Term: s.meta.Term, Records: chunk, Next: next, Kept: q.Keep}

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
-	"concord/catalog/level"
 )
 
 func pageOf(t *testing.T, m *Machine, q *catalog.SnapshotQuery) *catalog.SnapshotPage {
@@ -42,19 +41,6 @@ func TestPagesOfSaveCanBeReadTwice(t *testing.T) {
 			require.Equal(t, page, pageOf(t, m, q))
 			q.Cursor = page.Next
 		}
-	}
-}
-
-func TestRefusedPageIsRefusedAgainForTheSameReason(t *testing.T) {
-	t.Parallel()
-	m := machineOn(t, newDisks())
-	fill(t, m, 8)
-	do(t, m, &catalog.Register{Node: "n", Address: "10.0.0.1", Service: &catalog.NodeService{Service: "web",
-		Ports: catalog.Ports{{Name: "http", Port: 80, Default: true}}}})
-	pageOf(t, m, &catalog.SnapshotQuery{ID: "a"})
-	for range 2 {
-		_, _, err := m.Read(&catalog.SnapshotQuery{ID: "a", Cursor: []byte{catalog.FirstKey}, Level: level.Concord1})
-		require.ErrorIs(t, err, catalog.ErrOldReader)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"concord/internal/usertext"
+
 	"concord/catalog/entry/entrytext"
 	"concord/internal/durable"
 	"concord/node/runner"
@@ -102,12 +104,12 @@ func ParsePeers(text []byte, self raft.ID) (raft.Configuration, error) {
 
 // decodePeers accepts what the agent's other files may have: a byte order mark, UTF-16, comments and trailing commas.
 func decodePeers(file []byte) (peers []peer, err error) {
-	text, err := entrytext.Decode(file)
+	text, err := usertext.Decode(file)
 	if err != nil {
 		return nil, err
 	}
 	var plain json.RawMessage
-	if err := entrytext.Unmarshal(text, &plain); err != nil {
+	if err := entrytext.Unmarshal(string(text), &plain); err != nil {
 		return nil, err
 	}
 	d := json.NewDecoder(bytes.NewReader(plain))

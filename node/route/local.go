@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"concord/catalog"
 	"concord/internal/prng"
 	"concord/internal/tick"
 	"concord/transport"
@@ -30,7 +29,6 @@ type Local struct {
 	levels  map[transport.Addr]uint8 // of the live servers
 	order   []transport.Addr         // the first is asked
 	shuffle time.Duration            // when to shuffle next
-	older   bool                     // a live server does not know write IDs
 	mixed   bool                     // the live servers run different releases
 	alone   time.Duration            // since when it knows no server; without meaning while it knows one
 	lost    map[transport.Addr]bool  // the connection failed, and no response has come since
@@ -68,7 +66,6 @@ func (l *Local) Update(now time.Duration, servers []Server) {
 	}
 	l.levels = levels
 	maps.DeleteFunc(l.lost, func(a transport.Addr, _ bool) bool { return !live[a] })
-	l.older = slices.ContainsFunc(servers, func(s Server) bool { return s.Live && !knowsIDs(s.Level) })
 	l.mixed = slices.ContainsFunc(l.order, func(a transport.Addr) bool { return levels[a] != levels[l.order[0]] })
 }
 
@@ -86,11 +83,6 @@ func (l *Local) Has(a transport.Addr) bool {
 
 // LevelOf is the format level of a live server; 0: there is none.
 func (l *Local) LevelOf(a transport.Addr) uint8 { return l.levels[a] }
-
-func knowsIDs(level uint8) bool { return level >= catalog.SinceWriteIDs }
-
-// KnowIDs tells whether all live servers know write IDs.
-func (l *Local) KnowIDs() bool { return !l.older }
 
 // WaitUntil is when calls stop waiting for a server. An agent without any waits only once, and not for each call: so
 // resolvers and programs can ask another agent at once.

@@ -101,11 +101,6 @@ func (r *Remote) LevelOf(a transport.Addr) uint8 {
 	return 0
 }
 
-// KnowIDs tells whether all live servers of a datacenter know write IDs.
-func (r *Remote) KnowIDs(dc string) bool {
-	return !slices.ContainsFunc(r.servers[dc], func(c candidate) bool { return !knowsIDs(c.level) })
-}
-
 // Failed puts a server behind the others of its datacenter for a while.
 func (r *Remote) Failed(now time.Duration, a transport.Addr) {
 	for _, list := range r.servers {

@@ -1,12 +1,9 @@
 // Package upgrade decides what a cluster may write while its servers run different releases, or may go back to an
 // earlier one (DESIGN.md). It works with the format levels of package catalog/level.
 //
-// Three levels bound a write:
-//
-//   - The stored level is that of the newest entry in the log. No earlier release can run on that data, so all up to it
-//     may be written.
-//   - The allowed level is that of the release which the cluster was upgraded from. Only an operator raises it.
-//   - Each server has the level of its release. The leader learns it from Raft's messages, and records it in the log.
+// The stored level is that of the newest entry in the log. No earlier release can run on that data, so all up to it may
+// be written. Only a final wire.Levels raises it. Each server has the level of its release, too. The leader learns that
+// level from Raft's messages, and records it in the log.
 package upgrade
 
 import (
@@ -22,8 +19,6 @@ type Config struct {
 	ID string
 	// Level is that of its release.
 	Level uint8
-	// Former is the level of the release that had its data before concord.4, or what Gate.Former was when it stopped.
-	Former uint8
 }
 
 // Gate is one server's knowledge of the levels. Its decisions follow only from entries of the log.
@@ -36,16 +31,15 @@ type Gate struct {
 	// proposed is the last record of this server's term as the leader. It is in the log before all that it permits, so
 	// it counts at once.
 	proposed *wire.Levels
-	written  uint8 // the level of that term's entries
+	written  uint8 // the level of that term's final record
 
-	heard  map[string]uint8
-	former uint8 // Config.Former, or the level of an even earlier release that was heard since
-	dirty  bool  // Record may have something new
+	heard map[string]uint8
+	dirty bool // Record may have something new
 }
 
 // New returns the gate of a server whose state is empty.
 func New(cfg Config) *Gate {
-	return &Gate{cfg: cfg, stored: level.Oldest, heard: map[string]uint8{}, former: cfg.Former}
+	return &Gate{cfg: cfg, stored: level.Oldest, heard: map[string]uint8{}}
 }
 
 // OnApplied takes the state's greatest number of a command, and its last record.
@@ -71,32 +65,17 @@ func (g *Gate) OnServers(ids []string) {
 	}
 }
 
-// OnHeard takes the level that a Raft message of another server shows; 0: it shows none.
+// OnHeard takes the level that a Raft message of another server shows.
 func (g *Gate) OnHeard(id string, has uint8) {
-	if was, ok := g.heard[id]; ok && was == has {
-		return
-	}
-	g.heard[id], g.dirty = has, true
-	if has < g.cfg.Level {
-		g.former = lowest(g.former, has)
+	if g.heard[id] != has {
+		g.heard[id], g.dirty = has, true
 	}
 }
-
-// Former is the level of the oldest earlier release that this server has run or heard; 0: none. The server has to keep
-// it, because a leader of that release records nothing.
-func (g *Gate) Former() uint8 { return g.former }
 
 // OnProposed takes a record that this server has put into the log as the leader.
 func (g *Gate) OnProposed(record wire.Levels) {
 	if g.proposed, g.dirty = &record, false; record.Final {
-		g.OnWritten(record.Allowed)
-	}
-}
-
-// OnWritten takes the number of a command that this server has put into the log as the leader.
-func (g *Gate) OnWritten(number uint8) {
-	if number > g.Stored() {
-		g.written = level.OfCommand(number)
+		g.written = max(g.written, record.Allowed)
 	}
 }
 
@@ -131,23 +110,10 @@ func (g *Gate) Record() (record wire.Levels, due bool) {
 }
 
 // IsNew tells whether no release has left a level in the cluster, as far as this server knows.
-func (g *Gate) IsNew() bool { return g.cfg.Former == 0 && g.record().Allowed == 0 }
+func (g *Gate) IsNew() bool { return g.record().Allowed == 0 }
 
-// Allowed is the most that the cluster writes until its upgrade is finished, and so the level to roll back to. It is
-// that of the oldest release that has been seen, because the cluster has not left that one, or has gone back to it.
-func (g *Gate) Allowed() uint8 {
-	return max(lowest(g.record().Allowed, g.former), g.Stored())
-}
-
-// lowest leaves out the levels that are unknown.
-func lowest(levels ...uint8) (least uint8) {
-	for _, l := range levels {
-		if l != 0 && (least == 0 || l < least) {
-			least = l
-		}
-	}
-	return least
-}
+// Allowed is the level to roll back to. A leader of concord.7 may have recorded a level above that of the stored data.
+func (g *Gate) Allowed() uint8 { return max(g.record().Allowed, g.Stored()) }
 
 // LevelOf is the latest news of a server's level; 0: there is none. It may refuse a request, but permits none.
 func (g *Gate) LevelOf(id string) uint8 {
@@ -169,14 +135,6 @@ func levelIn(record *wire.Levels, id string) uint8 {
 	return 0
 }
 
-// Awaits tells whether the first message of some server could raise what the cluster may do.
-func (g *Gate) Awaits() bool {
-	return g.Stored() < level.Concord3 && slices.ContainsFunc(g.servers, func(id string) bool {
-		_, heard := g.heard[id]
-		return !heard && g.LevelOf(id) == 0
-	})
-}
-
 // Lacking returns a server that is not recorded to have a level, or "". An unknown one counts as the oldest.
 func (g *Gate) Lacking(needs uint8) string {
 	if needs <= g.Stored() {
@@ -191,15 +149,4 @@ func (g *Gate) Lacking(needs uint8) string {
 }
 
 // Permits tells whether the log may get an entry that needs a level.
-func (g *Gate) Permits(needs uint8) bool {
-	return needs <= g.Stored() || needs <= g.record().Allowed && g.Lacking(needs) == ""
-}
-
-// Level is the most that Permits.
-func (g *Gate) Level() uint8 {
-	permitted := g.cfg.Level
-	for !g.Permits(permitted) {
-		permitted--
-	}
-	return permitted
-}
+func (g *Gate) Permits(needs uint8) bool { return needs <= g.Stored() }

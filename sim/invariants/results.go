@@ -18,8 +18,6 @@ type Results struct {
 type Effect struct {
 	Wakes  bool // the watchers of the query
 	Failed bool
-	// MayKeepIndex tells that the former release stores no index for this change, so that no server may.
-	MayKeepIndex bool
 }
 
 // After takes the result after the next entry, and reports whether it has changed.
@@ -37,7 +35,7 @@ func (p *Results) After(now catalog.Answer, e Effect) (changed bool, err error) 
 		return false, nil
 	case e.Failed:
 		wrong = "a command that failed has changed it"
-	case now.Index == last.Index && !e.MayKeepIndex:
+	case now.Index == last.Index:
 		wrong = "it changes, and keeps its index"
 	case !e.Wakes:
 		wrong = "it changes, and its watchers are not woken"

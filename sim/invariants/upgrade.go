@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"concord/catalog"
 	"concord/catalog/level"
 	"concord/raft"
 	"concord/wire"
@@ -15,8 +14,8 @@ import (
 //
 // It knows the log, the installed releases and what the operator was told, and nothing that a server believes.
 type Upgrade struct {
-	former       uint8
-	runs, newest map[raft.ID]uint8 // the level of each server's release, and the highest that it has had
+	former uint8
+	runs   map[raft.ID]uint8 // the level of each server's release
 
 	index  uint64 // of the last committed entry
 	config raft.Configuration
@@ -28,13 +27,11 @@ type Upgrade struct {
 
 // NewUpgrade begins with the empty log of a cluster that the release with a level founds.
 func NewUpgrade(former uint8) *Upgrade {
-	return &Upgrade{former: former, stored: level.Oldest, runs: map[raft.ID]uint8{}, newest: map[raft.ID]uint8{}}
+	return &Upgrade{former: former, stored: level.Oldest, runs: map[raft.ID]uint8{}}
 }
 
 // Installed tells the level of the release that a server runs from now on.
-func (u *Upgrade) Installed(id raft.ID, has uint8) {
-	u.runs[id], u.newest[id] = has, max(u.newest[id], has)
-}
+func (u *Upgrade) Installed(id raft.ID, has uint8) { u.runs[id] = has }
 
 // Runs is the level of a server's release; 0: it has none yet.
 func (u *Upgrade) Runs(id raft.ID) uint8 { return u.runs[id] }
@@ -61,7 +58,7 @@ func (u *Upgrade) Committed(e *raft.Entry) error {
 			u.ended = true
 		}
 	}
-	if err := errors.Join(u.readable(), u.keyKept(command), u.wanted()); err != nil {
+	if err := errors.Join(u.readable(), u.wanted()); err != nil {
 		return fmt.Errorf("at index %d %w", e.Index, err)
 	}
 	return nil
@@ -73,21 +70,6 @@ func (u *Upgrade) readable() error {
 		if has := u.runs[s.ID]; has < u.stored {
 			return fmt.Errorf("the log needs %s, but its server at %s has %s", level.Name(u.stored), s.Address,
 				level.Name(has))
-		}
-	}
-	return nil
-}
-
-// keyKept checks that a write has an idempotency key only if each voter has had a release that keeps such keys. It may
-// have been rolled back since, because a leader cannot know that at once.
-func (u *Upgrade) keyKept(command []byte) error {
-	if stamp, ok := wire.StampOf(command); !ok || stamp.Key == nil {
-		return nil
-	}
-	for _, s := range u.config.Servers {
-		if s.Suffrage == raft.Voter && u.newest[s.ID] < catalog.SinceWriteIDs {
-			return fmt.Errorf("a write has an idempotency key, but the voter at %s has never kept such keys",
-				s.Address)
 		}
 	}
 	return nil

@@ -10,9 +10,9 @@ import (
 	"concord/wire"
 )
 
-// upgraded has one server, which concord.3 has founded and which now runs this release.
+// upgraded has one server, which the former release has founded and which now runs this release.
 func upgraded(t *testing.T) *Upgrade {
-	u := NewUpgrade(level.Concord3)
+	u := NewUpgrade(level.Concord5)
 	u.Installed("a", level.Newest)
 	config := &raft.Configuration{Servers: []raft.Server{{ID: "a"}}}
 	require.NoError(t, u.Committed(&raft.Entry{Index: 1, Type: raft.EntryConfig, Config: config}))
@@ -42,15 +42,15 @@ func TestAFinishIsAcknowledgedOnlyOnceCommitted(t *testing.T) {
 	require.ErrorContains(t, u.FinishAcknowledged(), "no committed entry")
 	require.NoError(t, u.Committed(finishing()))
 	require.NoError(t, u.FinishAcknowledged())
-	require.ErrorContains(t, u.Promised("a", level.Concord3, u.Stored()), "promises a rollback to concord.3")
+	require.ErrorContains(t, u.Promised("a", level.Concord5, u.Stored()), "promises a rollback to concord.5")
 }
 
 func TestAServerThatJoinsMustReadTheWholeLog(t *testing.T) {
 	u := upgraded(t)
 	u.FinishAsked()
 	require.NoError(t, u.Committed(finishing()))
-	u.Installed("b", level.Concord3)
+	u.Installed("b", level.Concord5)
 	config := &raft.Configuration{Servers: []raft.Server{{ID: "a"}, {ID: "b", Suffrage: raft.Nonvoter}}}
 	err := u.Committed(&raft.Entry{Index: 3, Type: raft.EntryConfig, Config: config})
-	require.ErrorContains(t, err, "has concord.3")
+	require.ErrorContains(t, err, "has concord.5")
 }

@@ -100,7 +100,7 @@ func TestForm(t *testing.T) {
 // all members pass on each false suspicion.
 func TestLoadUnderLoss(t *testing.T) {
 	t.Parallel()
-	load := func(members int, without swim.Lifeguard) float64 {
+	load := func(members int, without swim.Rules) float64 {
 		cfg := swim.LAN()
 		cfg.Without = without
 		w := New(Options{Seed: 1, Hosts: members, Swim: cfg, Net: virtual.Quality{Latency: time.Millisecond}, Share: true}, nil, nil)

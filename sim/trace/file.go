@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"concord/internal/usertext"
 )
 
 const (
@@ -51,11 +53,14 @@ func Read(r io.Reader) ([]Event, error) {
 
 // scan hands on each event with the number of its line, and adds that number to an error.
 func scan(r io.Reader, take func(e Event, line int) error) error {
-	lines := bufio.NewScanner(r)
+	lines := bufio.NewScanner(usertext.NewReader(r))
 	lines.Buffer(nil, maxLine)
 	number, empty := 1, true
 	for ; lines.Scan(); number++ {
-		e, err := parse(bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff"))))
+		if err := usertext.Check(lines.Bytes()); err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+		e, err := parse(bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))) // joined files have more marks
 		if e != nil {
 			empty, err = false, take(*e, number)
 		}

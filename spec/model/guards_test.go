@@ -1,6 +1,7 @@
 package model
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/spec"
 	"concord/spec/raftspec"
 )
@@ -56,7 +56,7 @@ var harms = []struct{ run, property, guards string }{
 
 // guardsOf returns those that a model declares.
 func guardsOf(t *testing.T, model string) []string {
-	text, err := textfile.Read(model + ".pml")
+	text, err := os.ReadFile(model + ".pml")
 	require.NoError(t, err)
 	list := regexp.MustCompile(`mtype = \{([^}]+)\}`).FindSubmatch(text)
 	require.NotNil(t, list)

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/raft"
 	"concord/raft/rafttest"
 )
@@ -30,7 +30,7 @@ var losses = []loss{
 func (l loss) file() string { return "testdata/" + l.name + ".txt" }
 
 func (l loss) stored(t *testing.T) string {
-	text, err := textfile.Read(l.file())
+	text, err := os.ReadFile(l.file())
 	require.NoError(t, err)
 	return string(text)
 }

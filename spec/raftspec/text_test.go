@@ -1,6 +1,7 @@
 package raftspec_test
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/spec"
 	"concord/spec/raftspec"
 )
@@ -32,7 +32,7 @@ func readText(t *testing.T) *text {
 	require.NoError(t, err)
 	var all strings.Builder
 	for _, file := range files {
-		raw, err := textfile.Read(file)
+		raw, err := os.ReadFile(file)
 		require.NoError(t, err)
 		all.Write(raw)
 	}

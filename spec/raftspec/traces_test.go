@@ -2,6 +2,7 @@ package raftspec_test
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/prng"
 	"concord/raft"
 	"concord/raft/rafttest"
@@ -88,7 +88,7 @@ func rightTraces(t *testing.T) []*trace {
 	require.NoError(t, err)
 	var r recorder
 	for _, file := range append(files, "testdata/"+rareMoments) {
-		raw, err := textfile.Read(file)
+		raw, err := os.ReadFile(file)
 		require.NoError(t, err)
 		r.source = filepath.Base(file)
 		r.script(string(raw))

@@ -2,6 +2,7 @@ package swimspec_test
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/textfile"
 	"concord/spec"
 	"concord/spec/swimspec"
 )
@@ -34,7 +34,7 @@ func readText(t *testing.T) *text {
 	require.NoError(t, err)
 	var all strings.Builder
 	for _, file := range files {
-		raw, err := textfile.Read(file)
+		raw, err := os.ReadFile(file)
 		require.NoError(t, err)
 		all.Write(raw)
 	}

@@ -20,6 +20,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/internal/usertext"
+
 	"concord/ca"
 )
 
@@ -237,7 +239,7 @@ func load(s Settings, enrolled *Enrolled, asks bool) (section, error) {
 	case (s.CertFile == "") != (s.KeyFile == ""):
 		return out, ErrHalf
 	case s.CertFile != "":
-		cert, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
+		cert, err := usertext.ReadKeyPair(s.CertFile, s.KeyFile)
 		if err != nil {
 			if _, named := errors.AsType[*fs.PathError](err); !named {
 				err = fmt.Errorf("%w (in %s or %s)", err, s.CertFile, s.KeyFile)
@@ -282,7 +284,7 @@ func authorities(s Settings) (all []byte, err error) {
 		}
 	}
 	for _, name := range files {
-		text, err := os.ReadFile(name)
+		text, err := usertext.ReadPEM(name)
 		if err != nil {
 			return nil, fmt.Errorf("Error loading from %s: %w", name, err)
 		}

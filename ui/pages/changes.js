@@ -7,7 +7,6 @@ import { to } from "../route.js";
 import { tokenName } from "../tokens.js";
 import { subjectDiff } from "../values.js";
 import { ago, count, moment, own, plain } from "../words.js";
-import { askUpgrade, finishFirst } from "../upgrade.js";
 import { decisions, definition, undoChange, undoable } from "./undo.js";
 
 /** kinds are those of records, with their names for people. */
@@ -36,13 +35,11 @@ export const grouped = r => r.Op === "delete-tree" || r.Op === "revert" || r.Op 
  * @param {string} none what to say when there are no records
  */
 export function timeline(view, rows, none) {
-  const { records, problem, filtered, more, complete, upgrade } = view.data.history;
+  const { records, problem, filtered, more, complete } = view.data.history;
   const off = problem?.status === 410 && problem.message.startsWith("History is off");
   if (off) {
-    const first = finishFirst(upgrade, 3);
     return empty(
       "History is off in this datacenter. It keeps old values, also of deleted keys. ",
-      first && [first, ". "],
       "To enable the history, run ",
       h("code", {}, `echo '{"Kind": "history"}' | concord config write -`),
     );
@@ -157,7 +154,7 @@ export function change(view, r, repeats) {
 
 const ofOneKey = r => !grouped(r) || (r.Count === 1 && r.Keys?.[0].Name === r.Name);
 
-/** lacksNew tells whether a subject exists after a change, but its value is not known. Servers of concord.3 omit it. */
+/** lacksNew tells whether a subject exists after a change, but its value is not known. */
 const lacksNew = r => !r.New && r.Op !== "delete";
 
 /** details are what a record shows below its sentence. The newest record of a selection has them open. */
@@ -283,9 +280,7 @@ export function revert(view, r, request, verb, details, check) {
     view.data.outcome = undefined;
     const plan = await send({ DryRun: true });
     if (changed(plan) === 0) return say("notice", "There is nothing to change." + skipped(plan));
-    const force = plan.Irreversible && plan.Updated + plan.Deleted > 0,
-      first = force && finishFirst(await askUpgrade(view.route.dc), 4);
-    if (first) return say("notice error", ["This is too large for the history, so it cannot be undone. ", first]);
+    const force = plan.Irreversible && plan.Updated + plan.Deleted > 0;
     const says = [
       `This ${effects(plan, ["brings back", "changes", "deletes"])}, in one write.` + skipped(plan),
       ...(plan.Irreversible ? ["This cannot be undone: the history has no room for it. Save a snapshot first."] : []),

@@ -1,6 +1,5 @@
 // The steps of browser.js for upgrades. The test's cluster is new, so the status of an upgraded one is made up.
 "use strict";
-const assert = require("node:assert/strict");
 
 /** steps get the helpers of browser.js. */
 const steps = ({ api, tab, sees, open, look, loginAs, token }) => ({
@@ -12,25 +11,18 @@ const steps = ({ api, tab, sees, open, look, loginAs, token }) => ({
     await sees(`The data has the format of ${now.Format}, so no server can run a release before that.`);
     const pretend = async changes => {
       await tab().unroute(path);
-      const json = { ...now, Format: "concord.2", RollbackTo: "concord.2", ...changes };
+      const json = { ...now, Format: "concord.7", RollbackTo: "concord.7", ...changes };
       await tab().route(path, route => route.fulfill({ json }));
       await tab().reload();
     };
     const [old, ...others] = now.Servers;
-    await pretend({ Phase: "upgrading", Servers: [{ ...old, Release: "concord.2" }, ...others] });
-    await sees("rolled back to concord.2. To finish it, upgrade all servers, and run concord operator upgrade finish");
-    await tab().getByRole("row").filter({ hasText: old.Name }).getByText("concord.2").waitFor();
+    await pretend({ Phase: "upgrading", Servers: [{ ...old, Release: "concord.7" }, ...others] });
+    await sees("rolled back to concord.7. To finish it, upgrade all servers, and run concord operator upgrade finish");
+    await tab().getByRole("row").filter({ hasText: old.Name }).getByText("concord.7").waitFor();
     await look("upgrade", true);
     await pretend({ Phase: "ready" });
     await open("overview", "Once you no longer need that, run concord operator upgrade finish");
-
-    await api("PUT", "/v1/config", { Kind: "history", Enabled: false });
-    await open("history", "First finish the upgrade, which ends the rollback to concord.2");
-    await pretend({ Phase: "ready", Format: "concord.3", RollbackTo: "concord.3" });
-    await sees("History is off");
-    assert.doesNotMatch(await tab().innerText("main"), /upgrade/);
     await tab().unroute(path);
-    await api("PUT", "/v1/config", { Kind: "history" });
   },
 });
 

@@ -1,53 +1,15 @@
 package entrytext
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"concord/internal/decode"
 	"concord/internal/hcltext"
 )
-
-// ErrEncoding tells that a file is in another encoding than UTF-8 and UTF-16.
-var ErrEncoding = errors.New("this is not UTF-8, so some letters are lost: save the file as UTF-8")
-
-// Decode returns the text of a file, as editors on any system save it. With ErrEncoding, it returns the text, too.
-func Decode(file []byte) (string, error) {
-	text := string(file)
-	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
-		if rest, marked := strings.CutPrefix(text, mark); marked {
-			text = wide([]byte(rest), order)
-		}
-	}
-	// Without a mark, each second byte tells: such files begin with a letter or a sign of ASCII.
-	if len(file) > 1 && file[0] != 0 && file[1] == 0 {
-		text = wide(file, binary.LittleEndian)
-	}
-	text = strings.TrimRight(strings.TrimPrefix(text, "\ufeff"), "\x00")
-	if !strings.Contains(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n") // else, a comment would hide all that follows
-	}
-	if !utf8.ValidString(text) {
-		start := strings.ToValidUTF8(text, "\ufffd")
-		line := 1 + strings.Count(start[:strings.Index(start, "\ufffd")], "\n")
-		return text, fmt.Errorf("line %d: %w", line, ErrEncoding)
-	}
-	return text, nil
-}
-
-func wide(text []byte, order binary.ByteOrder) string {
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i:])
-	}
-	return string(utf16.Decode(units))
-}
 
 var (
 	comment = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|(?://|#).*|/\*(?s:.*?)\*/`)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"concord/internal/usertext"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -38,10 +40,10 @@ func TestFilesAsPeopleHaveThem(t *testing.T) {
 		"byte order mark":        {func(s string) string { return "\ufeff" + s }, "", ""},
 		"UTF-16 with a mark":     {func(s string) string { return wideText("\ufeff"+s, true) }, "", ""},
 		"UTF-16, the other way":  {func(s string) string { return wideText("\ufeff"+s, false) }, "", ""},
-		"UTF-16 without a mark":  {func(s string) string { return wideText(s, true) }, "", ""},
+		"UTF-16 without a mark":  {func(s string) string { return wideText(s, true) }, "save the file", "save the file"},
 		"line ends of Windows":   {func(s string) string { return swap(s, "\n", "\r\n") }, "", ""},
 		"line ends of old Macs":  {func(s string) string { return swap(s, "\n", "\r") }, "", ""},
-		"a zero byte at the end": {func(s string) string { return s + "\x00" }, "", ""},
+		"a zero byte at the end": {func(s string) string { return s + "\x00" }, "save the file", "save the file"},
 		"comments": {func(s string) string { return "# {\n/* \" \n */ // }\n" + swap(s, "{\n", "{ // \"\n") }, "",
 			""},
 		"a comma after the last": {func(s string) string { return swap(swap(s, "}\"}", "}\",}"), "\"\n}", "\",\n}") }, "",
@@ -55,8 +57,8 @@ func TestFilesAsPeopleHaveThem(t *testing.T) {
 			`illegal char: write a usual space in place of the special one, "\u00a0"`},
 		"marks of a web page": {func(s string) string { return "```\n" + s + "```\n" }, "take out the marks ```",
 			"take out the marks ```"},
-		"the encoding of old editors": {func(s string) string { return swap(s, "é", "\xe9") }, "line 4: this is not UTF-8",
-			"line 5: this is not UTF-8"},
+		"the encoding of old editors": {func(s string) string { return swap(s, "é", "\xe9") }, "line 4: this is not text in UTF-8",
+			"line 5: this is not text in UTF-8"},
 		"null":    {func(string) string { return "null\n" }, errNoKind.Error(), errNoKind.Error()},
 		"nothing": {func(string) string { return "" }, errNoKind.Error(), errNoKind.Error()},
 		"the first half": {func(s string) string { return s[:len(s)/2] }, "unexpected end of JSON input",
@@ -65,9 +67,9 @@ func TestFilesAsPeopleHaveThem(t *testing.T) {
 		for sample, wrong := range map[string]string{sampleJSON: c.json, sampleHCL: c.hcl} {
 			want, err := HCL(sample)
 			require.NoError(t, err)
-			text, err := Decode([]byte(c.change(sample)))
+			text, err := usertext.Decode([]byte(c.change(sample)))
 			if err == nil {
-				got, readErr := HCL(text)
+				got, readErr := HCL(string(text))
 				if err = readErr; err == nil {
 					require.Equal(t, want, got, name)
 				}

@@ -68,17 +68,17 @@ func (a *Agent) finishAsTold(advice string) (out string) {
 func TestTheStepsOfAnUpgrade(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		c := w.foundedBy(level.Concord3, Spec{Servers: 3, Clients: 1, ACL: true,
+		c := w.foundedBy(level.Newest-1, Spec{Servers: 3, Clients: 1, ACL: true,
 			ServerConfig: "autopilot { cleanup_dead_servers = false }"})
 		order := append(c.Followers(), c.Leader())
 		a, last := order[0], order[2]
 		c.upgradeTo(level.Newest, order[:2]...)
-		a.awaitUpgradeStatus(`Rollback: +possible, to concord.3\nNext step: +upgrade `+last.Name+` to concord.7`, "-stale")
-		require.Contains(w, a.finding("versions-mixed").What, "concord.3 on c1, "+last.Name+";")
+		a.awaitUpgradeStatus(`Rollback: +possible, to concord.5 or concord.6\nNext step: +upgrade `+last.Name+` to concord.8`, "-stale")
+		require.Contains(w, a.finding("versions-mixed").What, "concord.5 on c1, "+last.Name+";")
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), "upgrade all servers first")
 
 		c.upgradeTo(level.Newest, last)
-		a.awaitUpgradeStatus(`c1 +client +alive +concord.3\n(?s).*Data format: +concord.3\n.*Next step: +run `)
+		a.awaitUpgradeStatus(`c1 +client +alive +concord.5\n(?s).*Data format: +concord.5\n.*Next step: +run `)
 		last.Stop()
 		a.awaitUpgradeStatus(`Next step: +start or remove ` + last.Name + `, and run `)
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), last.Name+" does not respond")
@@ -86,13 +86,13 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 
 		note := a.finding("upgrade-unfinished")
 		require.Equal(w, doctor.Note, note.Severity)
-		require.Contains(w, note.What, "rolled back to concord.3")
+		require.Contains(w, note.What, "rolled back to concord.5 or concord.6")
 		require.Equal(w, "Finished the upgrade: dc1 now has the data format of concord.7.\n"+
-			"Its servers can no longer be rolled back to concord.3.\n"+
+			"Its servers can no longer be rolled back to concord.5 or concord.6.\n"+
 			"These client agents still run an earlier release, and keep working: c1.\n", a.finishAsTold(note.Remedy))
 		require.Contains(w, a.finishAsTold(note.Remedy), "Nothing to finish")
 		require.Nil(w, a.finding("upgrade-unfinished"))
-		a.awaitUpgradeStatus(`Rollback: +not possible\nNext step: +upgrade c1 to concord.7`)
+		a.awaitUpgradeStatus(`Rollback: +not possible, except to concord.7, .*\nNext step: +upgrade c1 to concord.8`)
 
 		c.upgradeTo(level.Newest, c.Clients...)
 		a.awaitUpgradeStatus(`Next step: +none`)

@@ -42,8 +42,11 @@ type Agent struct {
 	State store.Store
 	// LogSizes are those of a server's log files; zero: the shipped ones.
 	LogSizes raftlog.Sizes
-	// Level lets the agent claim an earlier release from its next start (package catalog/level); 0: this one.
+	// Level lets the agent take part in an upgrade from its next start (package catalog/level); 0: it takes part in
+	// none. level.Newest-1 stands for the former release, and level.Newest for this release.
 	Level uint8
+	// Release is the name that the agent claims in gossip from its next start. It then refuses no older agent.
+	Release string
 	// BeforeRequest sees each request that the agent is about to make of the servers; nil: nothing does.
 	BeforeRequest func(*wire.Request)
 	// Token is sent with all requests and commands.
@@ -85,8 +88,15 @@ func (a *Agent) load() (config.Runtime, error) {
 	rt.Agent.Delays.Sync, rt.Agent.Delays.Apply = a.disk.wait, a.machine.wait
 	rt.Agent.Volume.FS, rt.Agent.Volume.LogSizes = volumeFS{vfs.Default, &a.volume}, a.LogSizes
 	rt.Agent.Volume.MaxReserve = 2 << 20 // the data directories are in memory
-	if a.Level != 0 && a.Level != level.Newest {
-		rt.Agent.Node.Level, rt.Agent.Node.Build = a.Level, "1.22.0+"+level.Name(a.Level)+":"
+	n := &rt.Agent.Node
+	if a.Level != 0 {
+		n.Level, n.OldestLevel = a.Level, level.Newest-1
+	}
+	if a.Level == level.Newest-1 {
+		n.Build = "1.22.0+" + level.Name(a.Level) + ":"
+	}
+	if a.Release != "" {
+		n.Build, n.OldestLevel = "1.22.0+"+a.Release+":", level.Oldest
 	}
 	rt.Agent.Log = logging.New(rt.Log.Level, rt.Log.JSON, logWriter{&a.w.log, a.who})
 	return rt, err

@@ -48,7 +48,8 @@ var dataFiles = []dataFile{
 	{"secure/invitation.json", "", "**Secret.** With 'secure': the current join secret, and when it expires."},
 	{"secure/operator-token", "", "**Secret.** With 'secure', on the first server only: a management token. The file is " +
 		"named 'operator-token.new' until the token is valid."},
-	{"serf/member", "", "The name and address of the agent in the LAN pool. They reveal a copied data directory."},
+	{"serf/member", "", "The name and address of the agent in the LAN pool. They reveal a copied data directory. " +
+		"It also has the version that ran last, by which an agent knows its [first start](guides/upgrade.md#older-agents)."},
 	{"serf/address", "", "The advertised address if it has been on an interface, and whether its loss has failed instances."},
 	{"serf/incarnation", "", "The incarnation of the agent in the LAN pool."},
 	{"serf/peers", "", "Address, name and ID of up to 512 members, also failed ones, which the agent rejoins after a restart."},
@@ -58,8 +59,6 @@ var dataFiles = []dataFile{
 		"data is gone, and on a server of a secondary datacenter the cluster of the primary."},
 	{"serf/founded", "client agents", "The cluster ID, if that cluster began with 'dns_config.stale_if_error' " +
 		"on by default."},
-	{"serf/upgraded-from", "", "The release that the server was upgraded from, or 'none'. The cluster keeps " +
-		"its format until the [upgrade is finished](guides/upgrade.md#finish-the-upgrade)."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},
 	{"serf/only-server", "", "With 'bootstrap': says that the cluster has no other server. It is removed before one is added."},
 	{"serf/remote-incarnation", "", "The incarnation of the server in the WAN pool."},

@@ -96,7 +96,7 @@ func smallTargets() []diskTarget {
 	targets := []diskTarget{{"agent.lock", "agent.lock", nil, nil}}
 	for _, pattern := range strings.Fields(`node-id acl-tokens.json server_metadata.json
 		secure/ca.pem secure/member.json secure/server.pem secure/server-key.pem secure/invitation.json
-		serf/member serf/incarnation serf/peers serf/event-clock serf/cluster serf/upgraded-from serf/remote-incarnation
+		serf/member serf/incarnation serf/peers serf/event-clock serf/cluster serf/remote-incarnation
 		serf/address serf/remote-peers serf/local.keyring serf/remote.keyring services/[^p]* services/ports/assigned
 		checks/[^s]* checks/state/*`) {
 		name := strings.NewReplacer("/*", "", "/[^s]*", "", "/[^p]*", "", "/", "-").Replace(pattern)

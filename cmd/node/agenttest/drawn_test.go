@@ -24,7 +24,6 @@ var notDrawn = map[string]string{
 	"*wire.Introduce":        "No route calls it. It creates a new agent's token as Login does, with a write ID.",
 	"*wire.SignAuthority":    "No route calls it, and it stores nothing.",
 	"*wire.WhoAreYou":        "No route calls it, and it only reads.",
-	"*wire.FindWrite":        "Only agents of an earlier release call it, and servers refuse it.",
 	"*wire.Clients":          "It only reads, and bypasses Agent.Do, where this test would see it.",
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"concord/catalog/level"
 	"concord/internal/sleep"
 )
 
@@ -58,12 +57,9 @@ func TestStaleReadsWithoutAFresherServer(t *testing.T) {
 // staleReadersOf starts the readers that need no leader, at a server and at agents that use it.
 func staleReadersOf(c *Cluster, server *Agent) *audience {
 	server.fillFirstRound()
-	earlier := c.NewClient()
-	earlier.Level = level.Concord4
-	earlier.Start().restartUntilItAsks(server, time.Second)
 	all := newAudience(c.w)
 	for place, a := range map[string]*Agent{"the server": server, "a client agent": c.clientOf(server, ""),
-		"a caching client agent": c.clientOf(server, `dns_config { use_cache = true }`), "an earlier client agent": earlier} {
+		"a caching client agent": c.clientOf(server, `dns_config { use_cache = true }`)} {
 		g := all.at(place, "")
 		g.poll("stale read", changedKey, httpLook(a, changedKey, "&stale"))
 		g.poll("cached read", failedCheck, httpLook(a, failedCheck, "&cached"))

@@ -56,7 +56,7 @@ var requestGroups = []requestGroup{
 	{name: "rotation", irreversible: true, generators: []requestGenerator{ // A cluster keeps only 16 roots.
 		{request: configureCA + `"PrivateKeyBits":384}}`, opposite: configureCA + `"PrivateKeyBits":256}}`},
 	}},
-	{name: "upgrade", foundedBy: level.Concord3, setup: (*stage).upgradeServers, irreversible: true,
+	{name: "upgrade", foundedBy: level.Newest - 1, setup: (*stage).upgradeServers, irreversible: true,
 		generators: []requestGenerator{
 			{request: "POST /v1/operator/upgrade/finish", shows: (*stage).format},
 			{request: "PUT /v1/operator/upgrade/finish", shows: (*stage).format},

@@ -35,11 +35,11 @@ type Client struct {
 // seen is what the responses so far have said about ACLs.
 type seen struct{ acls, readAll, filtered atomic.Bool }
 
-// HasACLs tells whether a response came from an agent with ACLs. One of concord.6 or earlier says so only if they deny
+// HasACLs tells whether a response came from an agent with ACLs. One of Consul says so only if they deny
 // by default.
 func (c *Client) HasACLs() bool { return c.seen.acls.Load() }
 
-// KnowsReadAll tells whether that agent heeds ?read-all. Consul and earlier releases ignore it.
+// KnowsReadAll tells whether that agent heeds ?read-all. Consul ignores it.
 func (c *Client) KnowsReadAll() bool { return c.seen.readAll.Load() }
 
 // Filtered tells whether a response has said that ACLs hide a part of it. None says that to the anonymous token.

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/usertext"
+
 	"concord/transport/network"
 )
 
@@ -124,7 +126,7 @@ func (o Options) token() (string, error) {
 	if o.TokenFile == "" {
 		return o.Token, nil
 	}
-	text, err := os.ReadFile(o.TokenFile)
+	text, err := usertext.ReadFile(o.TokenFile)
 	if err != nil {
 		return "", fmt.Errorf("Error loading token file %s : %w", o.TokenFile, err)
 	}
@@ -137,7 +139,7 @@ func (o Options) tls() (*tls.Config, error) {
 		return nil, errors.New("both client cert and client key must be provided")
 	}
 	if o.ClientCert != "" {
-		cert, err := tls.LoadX509KeyPair(o.ClientCert, o.ClientKey)
+		cert, err := usertext.ReadKeyPair(o.ClientCert, o.ClientKey)
 		if err != nil {
 			return nil, err
 		}
@@ -171,7 +173,7 @@ func Authorities(file, folder string) (all []byte, err error) {
 		}
 	}
 	for _, name := range files {
-		text, err := os.ReadFile(name)
+		text, err := usertext.ReadPEM(name)
 		if err != nil {
 			return nil, fmt.Errorf("Error loading CA File: %w", err)
 		}

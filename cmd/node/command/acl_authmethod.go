@@ -5,10 +5,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
 
 	"concord/catalog"
-	"concord/catalog/entry/entrytext"
 	"concord/internal/escape"
 	"concord/node/login"
 )
@@ -112,7 +112,7 @@ func (f *authMethodFlags) fill(c *call, m *catalog.AuthMethod) error {
 
 func (f *authMethodFlags) fillKubernetes(c *call, m *catalog.AuthMethod) error {
 	ca, err := c.content(f.ca)
-	if err != nil && !errors.Is(err, entrytext.ErrEncoding) { // which matters to comments only
+	if err != nil && !strings.Contains(ca, "-----BEGIN ") { // comments may have any encoding
 		return fmt.Errorf("Invalid Kubernetes CA certificate: %w", err)
 	}
 	given := map[string]string{"Host": f.host, "CACert": ca, "ServiceAccountJWT": f.jwt}

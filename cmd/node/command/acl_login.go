@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/usertext"
+
 	"github.com/google/uuid"
 
 	"concord/cmd/node/client"
@@ -70,7 +72,7 @@ func (f *loginFlags) login(c *call) error {
 		}
 	} else {
 		c.warnOfIgnored("with -bearer-token-file", "oidc-callback-listen-addr")
-		proof, err := os.ReadFile(f.bearer)
+		proof, err := usertext.ReadFile(f.bearer)
 		if err != nil {
 			return err
 		}

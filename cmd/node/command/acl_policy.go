@@ -88,8 +88,8 @@ func (f *policyFlags) fill(c *call, p *shownPolicy) error {
 	return nil
 }
 
-// warnAfter names the rules without an effect, unless the write has failed. It reads them itself, because an agent of
-// an earlier release does not warn.
+// warnAfter names the rules without an effect, unless the write has failed. It reads them itself, because Consul's
+// agents do not warn.
 func (p *shownPolicy) warnAfter(c *call, failure error) error {
 	if failure == nil {
 		for _, w := range policy.Ignored(p.Rules) {

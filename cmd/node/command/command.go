@@ -14,6 +14,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"golang.org/x/term"
+
 	"concord/cmd/node/cli"
 	"concord/cmd/node/client"
 	"concord/internal/typo"
@@ -190,15 +192,9 @@ func (r *runner) Run(args []string) int {
 
 // hint tells a person something that a script does not expect in the output.
 func (c *call) hint(text string) {
-	if isDevice(os.Stderr) {
+	if term.IsTerminal(int(os.Stderr.Fd())) {
 		c.ui.Warn(text)
 	}
-}
-
-// isDevice tells whether a file is a terminal or /dev/null.
-func isDevice(f *os.File) bool {
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
 // none is the setup of a verb without flags of its own.

@@ -7,10 +7,12 @@ import (
 	"os"
 	"strings"
 
+	"concord/internal/usertext"
+
 	"concord/catalog/entry/entrytext"
 )
 
-// content is an argument, or the text of a file (@FILE) or of standard input (-). With entrytext.ErrEncoding, it
+// content is an argument, or the text of a file (@FILE) or of standard input (-). With usertext.ErrEncoding, it
 // returns the text, too.
 func (c *call) content(arg string) (string, error) {
 	name, isFile := strings.CutPrefix(arg, "@")
@@ -28,8 +30,8 @@ func (c *call) content(arg string) (string, error) {
 	default:
 		return arg, nil
 	}
-	out, err := entrytext.Decode(text)
-	return out, in(name, err)
+	text, err = usertext.Decode(text)
+	return string(text), in(name, err)
 }
 
 // rules are those of a policy: an argument, or the text of a file.

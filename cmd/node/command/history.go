@@ -56,20 +56,11 @@ type historyPage struct {
 	more, hidden bool           // the limit or ACLs have left records out
 }
 
-var errNoHistory = errors.New("This agent has no history: ask an agent of concord.3 or later")
-
 // historyFailure is the server's own text if that says what to do.
 func (c *call) historyFailure(err error) error {
 	var s *client.StatusError
-	switch {
-	case notFound(err):
-		return errNoHistory
-	case errors.As(err, &s) && (s.Code == http.StatusGone || s.Code == http.StatusConflict):
-		text := strings.TrimSpace(s.Body)
-		if text == catalog.ErrHistoryOff.Text {
-			return errors.New(strings.TrimSpace("Error! " + text + "\n" + c.finishFirst(catalog.SinceHistory)))
-		}
-		return errors.New("Error! " + line(text))
+	if errors.As(err, &s) && (s.Code == http.StatusGone || s.Code == http.StatusConflict) {
+		return errors.New("Error! " + line(strings.TrimSpace(s.Body)))
 	}
 	return fmt.Errorf("Error querying Consul agent: %w", err)
 }
@@ -174,9 +165,6 @@ func (l *historyListing) run() error {
 	}
 	if len(p.records) == 0 && !l.json && !l.follow {
 		l.ui.Warn("No recorded change matches.")
-		if accessor := l.query.Get("accessor"); accessor != "" && len(accessor) < len(catalog.AnonymousID) {
-			l.ui.Warn("If the servers run concord.3, give the whole accessor, which -wide shows.")
-		}
 	} else if !l.json && !l.follow {
 		l.hint(fmt.Sprintf("'%s' shows a diff, and the way back.", l.commandLine("history show", "INDEX")))
 	}
@@ -282,7 +270,7 @@ const (
 	authorPatience = 2 * time.Second
 )
 
-// learn takes the descriptions that records have. Those of concord.3's servers have none.
+// learn takes the descriptions that records have.
 func (a *authors) learn(records []catalog.HistoryRecord) {
 	for i := range records {
 		if r := &records[i]; r.Author != "" {

@@ -20,8 +20,7 @@ import (
 
 // historyOff says how to turn the history on.
 func (c *call) historyOff() string {
-	return "History is off in this datacenter. " + c.finishFirst(catalog.SinceHistory) +
-		"To record changes from now on, run:\n    " + c.enableHistory()
+	return "History is off in this datacenter. To record changes from now on, run:\n    " + c.enableHistory()
 }
 
 // enableHistory is the command that turns the history on. Without prefixes to exclude, it has the default ones.
@@ -30,7 +29,7 @@ func (c *call) enableHistory(excluded ...string) string {
 	if len(excluded) > 0 && !slices.Equal(excluded, entry.DefaultHistory().ExcludePrefixes) {
 		list, _ := json.Marshal(excluded) // strings always have an encoding
 		// Some shells' echo interprets backslashes.
-		source = "printf %s " + shellWord(`{"Kind": "history", "ExcludePrefixes": `+escape.JSON(string(list))+`}`)
+		source = "printf %s " + escape.Shell(`{"Kind": "history", "ExcludePrefixes": `+escape.JSON(string(list))+`}`)
 	}
 	return source + " | " + c.commandLine("config write", "-")
 }

@@ -112,8 +112,7 @@ func changeIn(r *catalog.HistoryRecord) change {
 	return change{r.Kind, r.Op, r.OldValue, r.NewValue}
 }
 
-// lacksNew tells whether the subject exists after the change, but its value is not known. Servers of concord.3 never
-// tell it.
+// lacksNew tells whether the subject exists after the change, but its value is not known.
 func (c change) lacksNew() bool { return c.New == nil && c.op != "delete" }
 
 // lines are the diff, or else the value that is known, after the reason why the other is not.
@@ -124,7 +123,7 @@ func (c change) lines() []string {
 		lines = append(lines, "(old value omitted: "+c.Omitted+")")
 	}
 	if c.lacksNew() {
-		lines = append(lines, "(new value omitted: "+cmp.Or(c.NewOmitted, "servers of concord.3 do not tell it")+")")
+		lines = append(lines, "(new value omitted: "+cmp.Or(c.NewOmitted, "unknown")+")")
 	}
 	switch lines = append(lines, diffLines(old, now)...); {
 	case len(lines) > 0:

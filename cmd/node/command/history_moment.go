@@ -111,7 +111,7 @@ func (c *call) readAt(at moment, name string, list bool, query url.Values) error
 	case status != http.StatusOK && status != http.StatusNotFound:
 		return c.historyFailure(&client.StatusError{Code: status, Body: string(body)})
 	case h.Get("X-Concord-At") == "":
-		return errNoHistory
+		return errors.New("This agent has no history, so it would return the present values: ask an agent of Concord")
 	}
 	if n := headerNumber(h, "X-Concord-Purged"); n > 0 {
 		c.ui.Warn(fmt.Sprintf("The values of %s are left out: they were purged from the history.", counted(n, "key")))

@@ -59,7 +59,7 @@ func (c *call) exclusions() ([]string, bool) {
 }
 
 // warnOfEndedExclusions names the prefixes whose keys the history has begun to record. A deletion of the entry does
-// that, and so does a restore at an agent of concord.3.
+// that, and so can a restore.
 func (c *call) warnOfEndedExclusions(was []string) {
 	now, known := c.exclusions()
 	for _, prefix := range was {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"concord/internal/escape"
+
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/need"
@@ -17,7 +19,7 @@ func TestShellWordsSurviveAShell(t *testing.T) {
 	need.Programs(t, "bash")
 	words, script := []string{"shop/", "", "a b", "it's", "$HOME*", "~", "=a", "a\nb\x1b1'\\", "\xff", "größe"}, `printf '%s|'`
 	for _, word := range words {
-		script += " " + shellWord(word)
+		script += " " + escape.Shell(word)
 	}
 	require.Equal(t, script, line(script))
 	out, err := exec.Command("bash", "-c", script).Output()

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -61,39 +60,12 @@ func TestBylineOfAnAuthorWithoutAToken(t *testing.T) {
 	require.Equal(t, "By a client from ::1 at agent w", byline(new(authors).author(nil, "", "w", "::1")))
 }
 
-// Servers of concord.3 tell no new values and no authors, and their agents cannot undo.
-func TestHistoryOfEarlierServers(t *testing.T) {
-	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case strings.HasPrefix(r.URL.Path, "/v1/acl/token/job"):
-			http.Error(w, catalog.ErrNoToken.Error(), http.StatusForbidden)
-		case r.URL.Path != historyPath:
-			http.NotFound(w, r)
-		case r.FormValue("kind") == "token":
-			fmt.Fprint(w, `[{"Op":"delete","Old":{"Description":"nightly"}}]`)
-		default:
-			fmt.Fprint(w, `[{"Index":7,"Kind":"role","Name":"r","Op":"update","Accessor":"job","Old":{"Name":"r"}}]`)
-		}
-	}))
-	defer server.Close()
-	run := func(verb string, code int, args ...string) string {
-		ui := new(clitest.UI)
-		require.Equal(t, code, Commands(ui)[verb].Run(append([]string{"-http-addr", server.URL}, args...)))
-		return ui.Stdout() + ui.Stderr()
-	}
-	require.Regexp(t, `role +r +update +"nightly" job\n`, run("history", 0))
-	require.Regexp(t, `(?s)new value omitted: servers of concord.3.*"Name": "r"`, run("history show", 0, "7"))
-	require.Contains(t, run("history undo", 1, "7"), "ask an agent of concord.4")
-}
-
 // An agent without a history ignores ?at. Its present value must not pass for a past one.
 func TestAgentsWithoutHistory(t *testing.T) {
 	t.Parallel()
 	answers := map[string]string{"GET /v1/kv/a": `[{"Key":"a","Value":"MQ=="}]`}
-	refusal := errNoHistory.Error() + "\n"
-	play(t, []scene{{"kv get -at=1m a", answers, 1, refusal, ""}, {"kv export -at=1m a", answers, 1, refusal, ""},
-		{"history", answers, 1, refusal, ""}, {"kv revert -to=1m a", answers, 1, refusal, ""}})
+	refusal := "This agent has no history, so it would return the present values: ask an agent of Concord\n"
+	play(t, []scene{{"kv get -at=1m a", answers, 1, refusal, ""}, {"kv export -at=1m a", answers, 1, refusal, ""}})
 }
 
 func TestFollowContinuesUntilAGap(t *testing.T) {

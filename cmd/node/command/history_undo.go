@@ -135,10 +135,9 @@ func (c *call) printWayBack(records []catalog.HistoryRecord) {
 			c.outputJSON(jsonText(r.Registration.Definition, "  "))
 			c.warnOfMissingChecks(r)
 		case r.Kind == "service" && r.Op == "delete" && r.Registration == nil:
-			c.ui.Output("Servers of concord.3 tell neither its definition nor its checks. Register it from its own file.")
+			c.ui.Output("The record has neither its definition nor its checks. Register it from its own file.")
 		case r.Cause == "replication":
 			c.ui.Output("This is a replica. Undo the change in the primary datacenter, by the index that it has there.")
-		case changeIn(r).lacksNew() && r.NewOmitted == "": // Servers of concord.3 cannot undo either.
 		case len(records) == 1 && slices.Contains([]string{"entry", "policy", "role"}, r.Kind) &&
 			!strings.HasPrefix(r.Name, entry.KindHistory+"/"):
 			c.offerUndo(r.Index)
@@ -179,8 +178,8 @@ func (c *call) printDefinitions(records []catalog.HistoryRecord) error {
 	}
 	switch len(definitions) {
 	case 0:
-		return errors.New("Error! This change has no definition: it deregistered no service, its old value was purged, " +
-			"or the servers run concord.3. Run the command without -definition")
+		return errors.New("Error! This change has no definition: it deregistered no service, or its old value was " +
+			"purged. Run the command without -definition")
 	case 1:
 		c.outputJSON(jsonText(map[string]any{"Service": definitions[0]}, "  "))
 	default:
@@ -266,9 +265,6 @@ func (c *call) undoFailure(index uint64, err error, advice bool) error {
 	var records []catalog.HistoryRecord
 	if p, err := c.recordsAt(index, ""); err == nil {
 		records = p.records
-	}
-	if len(records) > 0 && refusal.Code == http.StatusNotFound {
-		return errors.New("Error! This agent cannot undo: ask an agent of concord.4 or later")
 	}
 	c.ui.Error("Error! " + line(logging.OneLine(refusal.Body)))
 	if advice && refusal.Code == http.StatusBadRequest {

@@ -17,6 +17,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/term"
+
+	"concord/internal/usertext"
+
 	"concord/catalog/entry/entrytext"
 )
 
@@ -92,7 +96,7 @@ func (c *call) importData() ([]byte, error) {
 	if len(c.args) > 0 {
 		return c.data(c.args[0])
 	}
-	if f, ok := c.stdin.(*os.File); !ok || !isDevice(f) {
+	if f, ok := c.stdin.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
 		if text, err := c.data("-"); err != nil || len(text) > 0 {
 			return text, err
 		}
@@ -102,10 +106,10 @@ func (c *call) importData() ([]byte, error) {
 
 // readImport reads and checks a whole file.
 func readImport(data []byte, prefix string) ([]importEntry, error) {
-	text, err := entrytext.Decode(data)
+	text, err := usertext.Decode(data)
 	var list []json.RawMessage
 	if err == nil {
-		err = entrytext.Unmarshal(text, &list)
+		err = entrytext.Unmarshal(string(text), &list)
 	}
 	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
 		err = fmt.Errorf("found %s, but expected a list of objects with %s", wrong.Value, importFields)

@@ -8,11 +8,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"concord/internal/escape"
 
 	"concord/catalog"
 	"concord/cmd/node/client"
@@ -136,16 +137,14 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 		if r.Irreversible {
 			c.ui.Warn("This revert cannot be undone: the history has no room for it. Save a snapshot first.")
 		}
-		first := ""
 		if r.NeedsForce() {
-			args, first = append(args, "-force"), c.finishFirst(catalog.SinceAllowance)
+			args = append(args, "-force")
 		}
-		c.ui.Output(first + "To do exactly this, run:\n    " + c.revertLine(name, in.Prefix == nil, args...))
+		c.ui.Output("To do exactly this, run:\n    " + c.revertLine(name, in.Prefix == nil, args...))
 	}
 }
 
-// undoAdvice is the command that undoes a write, or why there is none. A dry run tells which: a leader of an earlier
-// release does not say that a write has pushed its own record out of the history.
+// undoAdvice is the command that undoes a write, or why there is none. A dry run tells which.
 func (c *call) undoAdvice(index uint64, name string, exact bool) string {
 	in := revertRequest{Prefix: &name, Undo: index, DryRun: true}
 	if exact {
@@ -161,8 +160,7 @@ func (c *call) undoAdvice(index uint64, name string, exact bool) string {
 		return fmt.Sprintf("The undo needs a token that may write all keys with the prefix %q. %s", name,
 			c.undoLine(index, name, exact))
 	case err == nil && json.Unmarshal(body, &plan) == nil && plan.NeedsForce():
-		return "The undo is too large to be undone itself. " + c.finishFirst(catalog.SinceAllowance) +
-			c.undoLine(index, name, exact, "-force")
+		return "The undo is too large to be undone itself. " + c.undoLine(index, name, exact, "-force")
 	}
 	return c.undoLine(index, name, exact)
 }
@@ -188,34 +186,13 @@ func (c *call) commandLine(verb string, args ...string) string {
 		{"ca-file", o.CAFile}, {"ca-path", o.CAPath}, {"client-cert", o.ClientCert}, {"client-key", o.ClientKey},
 		{"tls-server-name", o.ServerName}} {
 		if f[1] != "" {
-			words = append(words, "-"+f[0]+"="+shellWord(f[1]))
+			words = append(words, "-"+f[0]+"="+escape.Shell(f[1]))
 		}
 	}
 	for _, arg := range args {
-		words = append(words, shellWord(arg))
+		words = append(words, escape.Shell(arg))
 	}
 	return strings.Join(words, " ")
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=-]*$`)
-
-// shellWord quotes a text for a shell, in printable characters.
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	if line(text) == text && utf8.ValidString(text) {
-		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-	}
-	quoted := []byte("$'")
-	for _, b := range []byte(text) {
-		if b < ' ' || b > '~' || b == '\'' || b == '\\' || b == '!' {
-			quoted = fmt.Appendf(quoted, `\%03o`, b)
-		} else {
-			quoted = append(quoted, b)
-		}
-	}
-	return string(quoted) + "'"
 }
 
 // countPatience bounds how long a deletion waits for what only its report needs.

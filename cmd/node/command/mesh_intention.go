@@ -87,8 +87,7 @@ func between(source, destination string) url.Values {
 }
 
 // localPair returns the bare names of two services, if both are local. The command applies the agent's check itself,
-// because an agent of an earlier release drops qualifiers, and because a command of several writes must fail before the
-// first.
+// because a command of several writes must fail before the first.
 func localPair(source, destination string) (from, to string, err error) {
 	s, d := endpoint.ParseQualifiedName(source), endpoint.ParseQualifiedName(destination)
 	return s.Name, d.Name, cmp.Or(s.CheckLocal("Source"), d.CheckLocal("Destination"))
@@ -213,8 +212,7 @@ func (c *call) replaceIntention(old, i *intention) error {
 func (c *call) exactIntention(source, destination string) (*intention, error) {
 	i := &intention{}
 	err := c.api.Get(intentionsPath+"/exact", between(source, destination), i)
-	// An agent of an earlier release returns a peer's intention if there is no local one.
-	if isStatus(err, http.StatusNotFound) || err == nil && i.SourcePeer != endpoint.ParseQualifiedName(source).Peer {
+	if isStatus(err, http.StatusNotFound) {
 		return nil, nil
 	}
 	return i, err

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/term"
+
 	"concord/api/endpoint"
 	"concord/daemon/tally"
 	"concord/wire"
@@ -59,7 +61,7 @@ func top(fs *flag.FlagSet) func(*call) error {
 		if *asJSON || *format == "json" {
 			return c.printJSON(report, "  ")
 		}
-		if *once || !isTerminal(os.Stdout) {
+		if *once || !term.IsTerminal(int(os.Stdout.Fd())) {
 			c.showClients(&report, *rows, &tokens)
 			return nil
 		}
@@ -72,13 +74,6 @@ func top(fs *flag.FlagSet) func(*call) error {
 			time.Sleep(*interval)
 		}
 	}
-}
-
-// isTerminal is isDevice without /dev/null.
-func isTerminal(f *os.File) bool {
-	own, _ := f.Stat()
-	null, _ := os.Stat(os.DevNull)
-	return isDevice(f) && !os.SameFile(own, null)
 }
 
 func (c *call) showClients(r *endpoint.ClientReport, most int, tokens *authors) {

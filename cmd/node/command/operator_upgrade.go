@@ -2,22 +2,17 @@ package command
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"concord/api/endpoint"
 	"concord/catalog/level"
-	"concord/cmd/node/doctor"
 	"concord/internal/version"
 )
 
@@ -46,7 +41,7 @@ func upgradeStatus(fs *flag.FlagSet) func(*call) error {
 		}
 		var u endpoint.Upgrade
 		if err := c.api.Get(upgradePath, nil, &u); err != nil {
-			return fmt.Errorf("Error reading the upgrade's status: %w", atOldAgent(err))
+			return fmt.Errorf("Error reading the upgrade's status: %w", err)
 		}
 		if *format == "json" {
 			return c.printJSON(u, "  ")
@@ -62,15 +57,6 @@ func upgradeStatus(fs *flag.FlagSet) func(*call) error {
 		}
 		return nil
 	}
-}
-
-// atOldAgent explains the error of an agent that lacks the routes.
-func atOldAgent(err error) error {
-	if !notFound(err) {
-		return err
-	}
-	return errors.New("this agent runs a release before concord.4, which lacks this command: point -http-addr at an " +
-		"upgraded agent. '" + version.Program() + " members' shows each agent's release")
 }
 
 func (c *call) listReleases(u *endpoint.Upgrade) {
@@ -117,11 +103,7 @@ func (c *call) upgradeSummary(u *endpoint.Upgrade) [][]string {
 	var next string
 	switch u.Phase {
 	case endpoint.PhaseUnknown:
-		rollback, next = "unknown", "upgrade the servers, one at a time. Releases before concord.4 do not tell their "+
-			"format, and have no step that finishes an upgrade"
-		if len(u.Servers) == 0 {
-			next = "the servers have not formed a cluster yet: run '" + version.Program() + " doctor'"
-		}
+		rollback, next = "unknown", "the servers have not formed a cluster yet: run '"+version.Program()+" doctor'"
 	case endpoint.PhaseUpgrading:
 		if next = "upgrade " + agentNames(u.Behind()) + " to " + u.Target; u.RollbackTo != "" {
 			next += ", and then run " + finish
@@ -142,22 +124,6 @@ func (c *call) upgradeSummary(u *endpoint.Upgrade) [][]string {
 	}
 	return [][]string{{"Datacenter:", u.Datacenter}, {"Data format:", cmp.Or(u.Format, "unknown")},
 		{"Rollback:", rollback}, {"Next step:", next}}
-}
-
-// finishFirst precedes advice that needs a format level. It is empty unless the datacenter is known to lack that.
-func (c *call) finishFirst(needs uint8) string {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	var u endpoint.Upgrade
-	code, _, body, err := c.api.Read(ctx, upgradePath, url.Values{"servers-only": {""}})
-	if err != nil || code != http.StatusOK || json.Unmarshal(body, &u) != nil {
-		return "" // the refusal of the advised write names the step, too
-	}
-	first := doctor.FinishFirst(&u, needs)
-	if first == "" {
-		return ""
-	}
-	return line(first) + ":\n    " + c.commandLine("operator upgrade finish") + "\n"
 }
 
 // olderThan returns the agents that run an earlier release of Concord than the named one.
@@ -183,7 +149,7 @@ func finishUpgrade(c *call) error {
 		err = json.Unmarshal(out, &u)
 	}
 	if err != nil {
-		return fmt.Errorf("Error finishing the upgrade: %w", atOldAgent(err))
+		return fmt.Errorf("Error finishing the upgrade: %w", err)
 	}
 	say := func(format string, args ...any) { c.ui.Output(line(fmt.Sprintf(format, args...))) }
 	if u.FormerFormat == u.Format {

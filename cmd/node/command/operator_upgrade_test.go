@@ -7,15 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestUpgradeAtAnOldAgent(t *testing.T) {
-	t.Parallel()
-	for _, verb := range []string{"status", "finish"} {
-		code, _, errs := run(t, &agent{}, "", "operator", "upgrade", verb)
-		require.Equal(t, 1, code)
-		require.Contains(t, errs, "this agent runs a release before concord.4")
-	}
-}
-
 func TestUpgradeOfALargePool(t *testing.T) {
 	t.Parallel()
 	clients := `"Clients":[` + strings.Repeat(`{"Name":"c","Status":"alive","Release":"concord.3"},`, 25) +
@@ -31,7 +22,7 @@ s     server  unknown  unknown
 (1)   client  failed   Consul 1.8.7
 (25)  client  alive    concord.3
 `)
-	require.Regexp(t, `Data format: +unknown\nRollback: +unknown\n.*have no step that finishes an upgrade`, out)
+	require.Regexp(t, `Data format: +unknown\nRollback: +unknown\n.*have not formed a cluster yet`, out)
 	_, out, _ = run(t, a, "", "operator", "upgrade", "finish")
 	require.Contains(t, out, "c, c and 5 more.")
 }

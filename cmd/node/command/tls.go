@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/usertext"
+
 	"github.com/google/uuid"
 
 	"concord/ca"
@@ -96,10 +98,10 @@ func (f *leafFlags) run(c *call) error {
 	}
 	certFile, keyFile := strings.ReplaceAll(f.ca, "#DOMAIN#", f.domain), strings.ReplaceAll(f.key, "#DOMAIN#", f.domain)
 	var own ca.Pair
-	if own.Cert, err = os.ReadFile(certFile); err != nil {
+	if own.Cert, err = usertext.ReadPEM(certFile); err != nil {
 		return fmt.Errorf("Error reading CA: %w", err)
 	}
-	if own.Key, err = os.ReadFile(keyFile); err != nil {
+	if own.Key, err = usertext.ReadPEM(keyFile); err != nil {
 		return fmt.Errorf("Error reading CA key: %w", err)
 	}
 	authority, err := ca.Load(own)

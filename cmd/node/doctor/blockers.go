@@ -11,7 +11,7 @@ import (
 	"concord/node"
 )
 
-// blocker is the agent's own reason why it is in no working cluster; empty: it knows none, or is of an earlier release.
+// blocker is the agent's own reason why it is in no working cluster; empty: it knows none.
 func (v *view) blocker() node.BlockerKind {
 	kind := node.BlockerKind(v.self.Stats["consul"]["blocker"])
 	if v.leader != "" && kind != node.TwoClusters {

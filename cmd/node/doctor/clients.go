@@ -34,7 +34,6 @@ type clients struct {
 	limitsWrites                          bool     // the limited client makes most writes
 	refused                               []string // see checkRefusals
 	entry                                 *entry.RequestLimit
-	upgrades                              []*endpoint.Upgrade // see limitGoesTo
 }
 
 // client is as much of a client as a limit can select. Empty parts select all.
@@ -58,7 +57,7 @@ func routable(address string) bool {
 	return err == nil && !ip.IsLoopback()
 }
 
-// check looks at the last seconds, and then at the last minute. Agents of earlier releases cannot tell.
+// check looks at the last seconds, and then at the last minute.
 func (c *clients) check(ctx context.Context, agents map[string]API, views []*view) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -103,7 +102,6 @@ func (c *clients) judge(ctx context.Context, api API, v *view, report *endpoint.
 		return false
 	}
 	what := describe(who, rows, report)
-	c.upgrades = limitGoesTo(ctx, api, v)
 	if who.address == wire.Several {
 		c.scattered = []string{what}
 		return true
@@ -178,7 +176,7 @@ func describe(who client, rows []*endpoint.ClientRow, report *endpoint.ClientRep
 	text := "The client " + who.address
 	switch who.address {
 	case "":
-		text = "The agent " + who.agent + ", or a client of it if it runs an earlier release,"
+		text = "The agent " + who.agent
 	case wire.Several:
 		text = "A group of more addresses than are counted"
 	}

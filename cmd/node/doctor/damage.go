@@ -9,7 +9,7 @@ import (
 	"concord/store"
 )
 
-// verifiedServers are those that report on their files, each once. Servers of earlier releases do not.
+// verifiedServers are those that report on their files, each once.
 func (c *cluster) verifiedServers() (all []server) {
 	for _, v := range c.views {
 		for _, s := range v.raft.Servers {

@@ -69,7 +69,7 @@ func (c *cluster) diagnose(ctx context.Context, agents map[string]API) []Finding
 		}
 		return append(r.cluster(c), c.toldWithoutToken(r.name)...)
 	})
-	return c.withFinish(c.withRecovery(c.clients.withEntry(found)))
+	return c.withRecovery(c.clients.withEntry(found))
 }
 
 // Directory reads all files of a server that does not run, and reports its progress in bytes. It changes none, but

@@ -183,7 +183,7 @@ func faulty(t *testing.T) map[string]struct {
 			`{"Stall":{"StateBytes":3145728,"Needed":1,"Servers":[{"Node":"b","LacksBytes":1048577},{"Node":"c"}]},"Servers"`),
 		"member-unconfirmed": one("x1 is alive in gossip, but does not respond to the servers of dc1 at 172.17.0.2:8301.",
 			configuration, `{"Servers"`, `{"Unconfirmed":{"Count":1,"Members":[{"Node":"x1","Address":"172.17.0.2:8301"}]},"Servers"`),
-		"services-unchecked": one("The services were not checked: a runs an earlier release.", verdicts,
+		"services-unchecked": one("The services were not checked: a lacks that check.", verdicts,
 			sound(t, "a")[verdicts], "404"),
 		"key-refused":         reports("key-refused", gone("b", "c")...),
 		"certificate-refused": reports("certificate-refused"),
@@ -351,14 +351,14 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// Two clusters come first, also if only one of them is asked, or they run an earlier release.
+// Two clusters come first, also if only one of them is asked, or they tell no ID.
 func TestTwoClustersComeFirst(t *testing.T) {
 	t.Parallel()
 	met := sound(t, "a", "/v1/agent/self", `"Stats":{`,
 		`"Stats":{"consul":{"cluster_id":"B/A","other_clusters":"z@10.0.0.2=C/A"},`)
 	for says, agents := range map[string]map[string]API{
 		"Cluster C/A: z at 10.0.0.2 (not asked).": {"1": met, "2": fake{}},
-		"Cluster of an earlier release, with the leader 10.0.0.2:8300: b": {"1": sound(t, "a"), "3": fake{},
+		"Cluster without an ID, with the leader 10.0.0.2:8300: b": {"1": sound(t, "a"), "3": fake{},
 			"2": sound(t, "b", "/v1/status/leader", "0.1", "0.2")},
 	} {
 		found := Cluster(t.Context(), agents)

@@ -77,7 +77,7 @@ func (s *services) checkOne(ctx context.Context, agents map[string]API, views []
 			}
 			return
 		case errors.Is(err, errNoRoute):
-			why = v.name() + " runs an earlier release"
+			why = v.name() + " lacks that check"
 		default:
 			why = err.Error()
 		}

@@ -132,7 +132,7 @@ var dnsTokenRule = rule{"dns-token-denied", Note,
 		"acl.enable_token_persistence is set. Whoever reaches the DNS port can then look up all services. If you do not " +
 		"use DNS, set ports.dns = -1, and restart the agent."}
 
-// readDNSToken returns why the token for DNS finds no service. An earlier release does not say.
+// readDNSToken returns why the token for DNS finds no service.
 func readDNSToken(ctx context.Context, api API) string {
 	var checked self
 	if get(ctx, api, "/v1/agent/self", url.Values{"dns-token": {""}}, &checked) != nil {

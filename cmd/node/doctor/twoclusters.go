@@ -14,7 +14,7 @@ import (
 	"concord/node/runner"
 )
 
-// clusterID is the agent's cluster; empty: it has none, or is of an earlier release.
+// clusterID is the agent's cluster; empty: it has none.
 func (v *view) clusterID() clusterid.ID { return clusterid.ID(v.self.Stats["consul"]["cluster_id"]) }
 
 // refused are the servers of other clusters that the agent has met lately, by cluster.
@@ -28,8 +28,7 @@ func (v *view) refused() map[clusterid.ID][]string {
 	return out
 }
 
-// related tells whether a cluster has the origin of the agent's. After a recovery by an earlier release, only the agent
-// can tell.
+// related tells whether a cluster has the origin of the agent's.
 func (v *view) related(id clusterid.ID) bool {
 	told := strings.Split(v.self.Stats["consul"]["related_clusters"], ",")
 	return id.Root() == v.clusterID().Root() || slices.Contains(told, string(id))
@@ -42,7 +41,7 @@ type side struct {
 	servers []string // with what is known of each
 }
 
-// has tells whether an agent is of this side. Earlier releases tell no ID, but their leader.
+// has tells whether an agent is of this side. An agent without an ID tells its leader.
 func (s *side) has(v *view) bool {
 	if s.id != "" && v.clusterID() != "" {
 		return s.id.Matches(v.clusterID())
@@ -157,7 +156,7 @@ func twoClusters(c *cluster) (out []string) {
 }
 
 func (s *side) describe(all []*side) string {
-	text := "Cluster " + cmp.Or(string(s.id), "of an earlier release")
+	text := "Cluster " + cmp.Or(string(s.id), "without an ID")
 	if slices.ContainsFunc(all, func(o *side) bool { return o.id.Replaces(s.id) }) {
 		text += ", which a recovery has replaced"
 	}

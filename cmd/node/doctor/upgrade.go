@@ -30,7 +30,7 @@ var unfinishedRule = rule{"upgrade-unfinished", Note,
 	"Once all its servers run the new release and you no longer need the rollback, run " +
 		"'PROGRAM operator upgrade finish' in that datacenter. Until then, changes that need the new format are refused."}
 
-// readUpgrade leaves the result empty if the agent cannot tell: it runs an earlier release, or denies access.
+// readUpgrade leaves the result empty if the agent cannot tell, or denies access.
 func readUpgrade(ctx context.Context, api API, query url.Values) (u endpoint.Upgrade) {
 	query.Set("servers-only", "")
 	_ = getPart(ctx, api, upgradeStatus, query, &u) // other findings report the cause
@@ -106,55 +106,4 @@ func mixedVersions(v *view) []string {
 		parts = append(parts, part)
 	}
 	return []string{"The agents have different versions: " + strings.Join(parts, "; ") + "."}
-}
-
-// FinishFirst is the step that has to precede advice which needs a format level, as a sentence without its end. It is
-// empty unless the datacenter is known to lack that level.
-func FinishFirst(u *endpoint.Upgrade, needs uint8) string {
-	if has := level.Named(u.Format); has == 0 || has >= needs {
-		return ""
-	}
-	first := "First finish the upgrade"
-	if u.Phase == endpoint.PhaseUpgrading {
-		first = "First upgrade all servers and finish the upgrade"
-	}
-	return fmt.Sprintf("%s of %s, which ends its rollback to %s", first, u.Datacenter, u.Format)
-}
-
-// withFinish puts that step before the remedies that write a config entry which concord.3 has introduced.
-func (c *cluster) withFinish(found []Finding) []Finding {
-	for i, f := range found {
-		var steps []string
-		for _, u := range c.entryGoesTo(f) {
-			if first := FinishFirst(u, level.Concord3); first != "" {
-				steps = append(steps, first+": run 'PROGRAM operator upgrade finish -datacenter="+u.Datacenter+"'.")
-			}
-		}
-		found[i].Remedy = strings.Join(append(steps, f.Remedy), " ")
-	}
-	return found
-}
-
-// entryGoesTo returns the datacenters that have to store the config entry of a finding's remedy.
-func (c *cluster) entryGoesTo(f Finding) []*endpoint.Upgrade {
-	if f.Name == clientFloods || f.Name == clientsScattered {
-		return c.clients.upgrades
-	}
-	for _, v := range c.views {
-		if dc := v.self.Config.Datacenter; f.What == historyOffIn(dc) {
-			return []*endpoint.Upgrade{c.upgradeOf(dc)}
-		}
-	}
-	return nil
-}
-
-// limitGoesTo returns the datacenters that have to store a limit for an agent's datacenter. It is written in the
-// primary, and replicated from there.
-func limitGoesTo(ctx context.Context, api API, v *view) []*endpoint.Upgrade {
-	config := &v.self.Config
-	if config.PrimaryDatacenter == "" || config.PrimaryDatacenter == config.Datacenter {
-		return []*endpoint.Upgrade{&v.upgrade}
-	}
-	primary := readUpgrade(ctx, api, url.Values{"dc": {config.PrimaryDatacenter}})
-	return []*endpoint.Upgrade{&primary, &v.upgrade}
 }

@@ -62,7 +62,7 @@ type view struct {
 	limits  []entry.RateLimit
 	history history
 	upgrade endpoint.Upgrade
-	// These four stay empty at an agent of an earlier release.
+
 	dnsToken     string // why it finds no service
 	ofLeader     leaderFindings
 	handshakes   []endpoint.Handshake

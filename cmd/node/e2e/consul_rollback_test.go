@@ -107,33 +107,3 @@ func TestWhatConsulDecidesAfterARollback(t *testing.T) {
 	require.Len(t, want, 1)
 	require.Equal(t, fmt.Sprint(want), fmt.Sprint(secondary.Lookup("db.virtual.consul.", dns.TypeA).Answer))
 }
-
-// The guide says to bootstrap once if the snapshot is from concord.5 or earlier.
-func TestClosingTheBootstrapAfterARollback(t *testing.T) {
-	t.Parallel()
-	consul := rollbackServer(t, "theirs", need.Program(t, "consul"), true, "dc1")
-	moveState(t, rollbackServer(t, "ours", released(t, "b3d9e022"), true, "dc1"), consul)
-	accessor := regexp.MustCompile(`AccessorID:\s+(\S+)`).FindStringSubmatch(mustRun(t, consul, "acl", "bootstrap"))[1]
-	consul.Must("DELETE", "/v1/acl/token/"+accessor, nil)
-	out, _ := consul.Run("acl", "bootstrap")
-	require.Contains(t, out, "ACL bootstrap no longer allowed")
-}
-
-// A release that took the archive for Consul's would mark the node as one with Consul's agent.
-func TestEarlierReleasesIgnoreTheMarkersForConsul(t *testing.T) {
-	t.Parallel()
-	for _, release := range earlierReleases {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			former := released(t, release)
-			p, file := rollbackServer(t, "server", former, true, "dc1"), filepath.Join(t.TempDir(), "state.snap")
-			restartWith(p, testcluster.Program(t))
-			p.Must("PUT", "/v1/catalog/register", `{"Node": "n", "Address": "127.0.0.1", "Check": {"Name": "serfHealth"}}`)
-			mustRun(t, p, "snapshot", "save", file)
-			restartWith(p, former)
-			require.NotContains(t, mustRun(t, p, "snapshot", "restore", file), "Not restored")
-			require.NotContains(t, string(p.Must("GET", "/v1/health/node/n", nil)), "Consul")
-			awaitResponse(t, p, "GET", "config/bound-api-gateway", nil, `^200 \[\]`)
-		})
-	}
-}

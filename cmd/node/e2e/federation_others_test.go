@@ -98,37 +98,3 @@ func TestFederationWithEqualAddresses(t *testing.T) {
 		require.Equal(t, g.name, string(g.servers[0].Must("GET", "/v1/kv/own?raw", nil)))
 	}
 }
-
-// The gateway of each datacenter runs at a client agent of the other release than its server.
-func TestFederationWithConcord6(t *testing.T) {
-	t.Parallel()
-	for _, releases := range [][2]string{{concord6, today}, {today, concord6}} {
-		t.Run(releases[0]+" is the primary", func(t *testing.T) {
-			t.Parallel()
-			ca, door := newAuthority(t), freeAddress(t)
-			var all []*gated
-			for i, at := range []string{door, freeAddress(t)} {
-				config := map[string]any{"domain": "example.org"}
-				if i > 0 {
-					config["primary_gateways"] = []string{door}
-				}
-				g := newGated(t, ca, fmt.Sprint("dc", i+1), 1, unreachable(i+1, config))
-				g.servers[0].Binary = programOf(t, releases[i])
-				g.start()
-
-				host := testcluster.NewAgent(t, "host", map[string]any{"encrypt": gatedKey, "primary_datacenter": "dc1"})
-				testcluster.AddConfigFile(host, "gated.json", map[string]any{"datacenter": g.name, "domain": "example.org"})
-				write(t, host, "ca.pem", ca.cert())
-				ca.certify(host, "client", "-dc", g.name)
-				testcluster.AddConfig(host, secured(host, map[string]any{"verify_server_hostname": true}),
-					[]string{g.servers[0].LANAddr()})
-				host.Binary = programOf(t, releases[1-i])
-				host.Start()
-				host.WaitForLeader()
-				program(t, host, "connect", "proxy", "-gateway", "mesh", "-expose-servers", "-listen", at)
-				all = append(all, g)
-			}
-			allTalk(t, "between releases", all...)
-		})
-	}
-}

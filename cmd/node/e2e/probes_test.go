@@ -36,11 +36,10 @@ func awaitProbe(t *testing.T, p *testcluster.Agent, path string, want int) {
 	})
 }
 
-// The chart's probes work with an earlier image, and a new server waits until such a leader has removed the dead voter.
-func TestProbesBesideAnEarlierRelease(t *testing.T) {
+// A nonvoter is not ready, and a new server waits until the leader has removed the dead voter.
+func TestProbesOfAReplacedServer(t *testing.T) {
 	t.Parallel()
-	before := programOf(t, concord4)
-	c := testcluster.StartClusterOf(t, before, nil)
+	c := testcluster.StartCluster(t)
 	leader, follower := c.Leader(c.Servers...)
 	ofServers := chartProbes(t, "StatefulSet")
 	for i, path := range chartProbes(t, "DaemonSet") {
@@ -55,7 +54,6 @@ func TestProbesBesideAnEarlierRelease(t *testing.T) {
 
 	autopilot("-min-quorum=3", "-server-stabilization-time=1h")
 	nonvoter := testcluster.NewAgent(t, "nonvoter", joining)
-	nonvoter.Binary = before
 	nonvoter.Start()
 	awaitProbe(t, nonvoter, ofServers[2], 503)
 	out, code := nonvoter.Run("leave")

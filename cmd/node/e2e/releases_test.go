@@ -18,40 +18,14 @@ import (
 	"concord/internal/testcluster"
 )
 
-// withoutHistory is concord.2, the last release that knows neither the history's commands nor its queries.
-const withoutHistory = "5264a38b"
-
-// The names of releases. today stands for this module.
-const (
-	concord2 = "concord.2"
-	concord3 = "concord.3"
-	concord4 = "concord.4"
-	concord5 = "concord.5"
-	concord6 = "concord.6"
-	today    = "today"
-)
-
-// programOf returns the program of a release, by its name.
-func programOf(t *testing.T, release string) string {
+// released builds the last release, and keeps the program for later runs.
+func released(t *testing.T) string {
 	t.Helper()
-	if release == today {
-		return testcluster.Program(t)
-	}
-	return released(t, releaseCommits[release])
-}
-
-// released builds a release, and keeps the program for later runs.
-func released(t *testing.T, release string) string {
-	t.Helper()
-	commit := need.Commit(t, release)
-	last, err := os.ReadFile("../../../.ci/released")
+	name, err := os.ReadFile("../../../.ci/released")
 	require.NoError(t, err)
-	if !strings.HasPrefix(commit, strings.TrimSpace(string(last))) {
-		need.SlowBuild(t, release)
-	}
-	building, _ := releaseLocks.LoadOrStore(commit, new(sync.Mutex))
-	building.(*sync.Mutex).Lock()
-	defer building.(*sync.Mutex).Unlock()
+	commit := need.Commit(t, strings.TrimSpace(string(name)))
+	building.Lock()
+	defer building.Unlock()
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
 	program := filepath.Join(cache, "concord-releases", commit)
@@ -68,8 +42,16 @@ func released(t *testing.T, release string) string {
 	return program
 }
 
-// releaseLocks has a mutex for each commit, so that parallel tests build a release once.
-var releaseLocks sync.Map
+// building lets parallel tests build the release once.
+var building sync.Mutex
+
+// mustRun runs the agent's own program.
+func mustRun(t *testing.T, p *testcluster.Agent, args ...string) string {
+	t.Helper()
+	out, code := p.Run(args...)
+	require.Zero(t, code, "%s: %s", p.Name, out)
+	return out
+}
 
 // restartAs stops agents that run with a signal, and then starts all with a program.
 func restartAs(program string, signal syscall.Signal, agents ...*testcluster.Agent) {
@@ -85,18 +67,6 @@ func restartAs(program string, signal syscall.Signal, agents ...*testcluster.Age
 	for _, p := range agents {
 		p.WaitForLeader()
 	}
-}
-
-// awaitRollbackTo waits until all servers of a cluster run today's release. They must be able to go back to another.
-func awaitRollbackTo(t *testing.T, p *testcluster.Agent, release string) {
-	t.Helper()
-	awaitText(t, p, "/v1/operator/upgrade", `"Phase":"ready"`)
-	require.Equal(t, release, testcluster.Get[struct{ RollbackTo string }](p, "/v1/operator/upgrade").RollbackTo)
-}
-
-func finishUpgrade(t *testing.T, p *testcluster.Agent) {
-	t.Helper()
-	require.Contains(t, string(p.Must("POST", "/v1/operator/upgrade/finish", nil)), `"Phase":"finished"`)
 }
 
 // awaitText waits until a read succeeds with a text in its response.

@@ -32,23 +32,3 @@ func TestRestartWithoutLeavingCausesNoGap(t *testing.T) {
 	require.Zero(t, code, out)
 	server.WaitFor(t, "the deregistration", "/v1/health/service/web", 0)
 }
-
-// concord.5 saves overridden tags. They must return neither with the upgrade nor with a rollback after it.
-func TestRollbackForgetsSavedTags(t *testing.T) {
-	t.Parallel()
-	old := released(t, "b3d9e022")
-	c := testcluster.StartCluster(t)
-	server, client := c.Servers[0], c.Client
-	restartAs(old, syscall.SIGQUIT, client)
-	const tagged = "/v1/catalog/service/db?tag="
-	client.Must("PUT", "/v1/agent/service/register", `{"Name": "db", "Tags": ["defined"], "EnableTagOverride": true}`)
-	server.WaitFor(t, "the instance", tagged+"defined", 1)
-	server.Must("PUT", "/v1/catalog/register", `{"Node": "`+client.Name+`", "SkipNodeUpdate": true,
-		"Service": {"Service": "db", "Tags": ["primary"], "EnableTagOverride": true}}`)
-	for _, step := range []struct{ program, tag string }{{old, "primary"}, {"", "defined"}, {old, "defined"}, {"", "defined"}} {
-		client.Stop(syscall.SIGTERM)
-		server.WaitFor(t, "the deregistration", "/v1/catalog/service/db", 0)
-		restartAs(step.program, syscall.SIGTERM, client)
-		server.WaitFor(t, "the tag "+step.tag, tagged+step.tag, 1)
-	}
-}

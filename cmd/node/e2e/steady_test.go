@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"concord/internal/need"
+	"concord/internal/testcluster"
 )
 
 var onlyEvents = flag.String("events", "", "a pattern for the names of the series of events that TestSteadyTraffic applies")
@@ -29,7 +30,7 @@ var onlyEvents = flag.String("events", "", "a pattern for the names of the serie
 // proxies, no cluster that starts empty, and no death of an ingress or API gateway.
 func TestSteadyTraffic(t *testing.T) {
 	withEachProxy(t, func(t *testing.T, envoy string) {
-		w, wanted := startMeshWorld(t, envoy, programOf(t, today)), regexp.MustCompile(*onlyEvents)
+		w, wanted := startMeshWorld(t, envoy, testcluster.Program(t)), regexp.MustCompile(*onlyEvents)
 		var events []meshEvent
 		for _, s := range w.allSeries() {
 			if wanted.MatchString(s.name) {

@@ -51,9 +51,9 @@ func store(t *testing.T, p *testcluster.Agent) {
 }
 
 // indexes differ after a client agent has registered itself again, and so do its release and the times of its
-// checks. Earlier releases do not tell the days of roots, and may show more bits of their serial numbers.
+// checks. The days that a root has left pass, too.
 var indexes = regexp.MustCompile(`"(Create|Modify)Index":\s*\d+,?|"DaysRemaining":\s*\d+|"consul-version":\s*"[^"]*"|` +
-	`,\s*"StatusSince":\s*"[^"]*"|"SerialNumber":\s*\d+`)
+	`,\s*"StatusSince":\s*"[^"]*"`)
 
 var lastUses = regexp.MustCompile(`"LastUsedTime":\s*"[^"]*",\s*`)
 

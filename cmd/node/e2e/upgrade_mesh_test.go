@@ -6,27 +6,27 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"concord/internal/testcluster"
 )
 
-// TestUpgradeUnderSteadyTraffic upgrades a federation from concord.5 under the traffic of TestSteadyTraffic, and
+// TestUpgradeUnderSteadyTraffic upgrades a federation from the last release under the traffic of TestSteadyTraffic, and
 // then changes it. The peers stay old, and so do the built-in proxies that were running.
 func TestUpgradeUnderSteadyTraffic(t *testing.T) {
 	withEachProxy(t, func(t *testing.T, envoy string) {
-		w, now := startMeshWorld(t, envoy, programOf(t, concord5)), programOf(t, today)
-		upgrade := func(s *meshSite, losses ...[]meshLoss) []meshEvent {
+		w, now := startMeshWorld(t, envoy, released(t)), testcluster.Program(t)
+		upgrade := func(s *meshSite) []meshEvent {
 			return []meshEvent{
 				{name: "the server of " + s.name + " is upgraded", do: func() {
 					restartAs(now, syscall.SIGQUIT, s.server)
 					w.awaitClusters()
 				}},
-				{name: "the agent of " + s.name + " is upgraded", losses: slices.Concat(losses...), do: func() {
+				{name: "the agent of " + s.name + " is upgraded", do: func() {
 					s.client.Binary = now
 					w.restartAgents(func() {}, s)
 				}},
 			}
 		}
-		split := w.drains(1, "a mesh gateway that imports services gets a filter chain for each name", viaPeerLocal)
-		w.undergo(slices.Concat(upgrade(w.dc2, w.drains(1, leafInChain, dcPaths...)),
-			upgrade(w.dc1, w.drains(1, leafInChain, homePaths...), split), w.gatewayEvents(), w.failoverEvents()))
+		w.undergo(slices.Concat(upgrade(w.dc2), upgrade(w.dc1), w.gatewayEvents(), w.failoverEvents()))
 	})
 }

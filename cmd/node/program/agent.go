@@ -282,7 +282,7 @@ func serve(p *daemon.Agent, rt config.Runtime, signals chan os.Signal, log hclog
 				continue
 			}
 			tellSystemd(systemd.SdNotifyStopping)
-			// SIGQUIT is for restarts: it never leaves. Earlier releases end with it, too, though not as quietly.
+			// SIGQUIT is for restarts: it never leaves.
 			leave := s == os.Interrupt && !rt.SkipLeaveOnInterrupt || s == syscall.SIGTERM && rt.LeaveOnTerminate
 			if !leave {
 				log.Info("agent: Graceful shutdown disabled. Exiting")

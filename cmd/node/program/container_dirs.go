@@ -16,7 +16,7 @@ import (
 )
 
 // withImageDirectories adds the flags for CONSUL_CONFIG_DIR and CONSUL_DATA_DIR to the arguments of an agent in the
-// image. concord.6 ignored both variables, so a container that ran then must still start, and with its data.
+// image. A volume may have data from a container that ignored both variables, and must still open with it.
 func withImageDirectories(args []string) (out, warnings []string) {
 	folder := os.Getenv(containerFolder)
 	at := slices.Index(args, configDirFlag(folder)) + 1 // the user's flags come later, so they take precedence

@@ -20,8 +20,7 @@ func tellSystemd(state string) {
 	}
 }
 
-// awaitVote is the environment variable by which a unit asks that a server is ready only when it votes. It is no flag,
-// so that the unit also starts an earlier release.
+// awaitVote is the environment variable by which a unit asks that a server is ready only when it votes.
 const awaitVote = "CONCORD_AWAIT_VOTE"
 
 // readiness returns a channel that is closed when an agent that serves its ports is ready.

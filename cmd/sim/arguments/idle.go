@@ -40,10 +40,3 @@ func Only(fs *flag.FlagSet, mode string, heeded ...string) {
 		}
 	})
 }
-
-// OneSeed tells whether -seed chooses a single run. In concord.2, -seed=0 stood for many seeds, so it still does beside
-// a flag that only many seeds have.
-func OneSeed(fs *flag.FlagSet) bool {
-	many := Given(fs, "seeds") || Given(fs, "from") || Given(fs, "duration")
-	return Given(fs, "seed") && !(many && fs.Lookup("seed").Value.String() == "0")
-}

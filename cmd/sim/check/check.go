@@ -163,7 +163,7 @@ func (o options) page(r *recorded.Recording, findings []lin.Finding) *lin.Report
 	return &lin.Report{Title: "History " + filepath.Base(o.path), Verdict: errors.Join(listed...),
 		Undecided: len(wrong) == 0 && len(open) > 0, Findings: findings, Spans: r.Spans, Notes: r.Notes,
 		Promise: "each operation takes effect at one moment between its request and its response (Herlihy and Wing, 1990).",
-		Replay:  "go run ./cmd/sim check " + arguments.Quoted(o.args...),
+		Replay:  "go run ./cmd/sim check " + escape.Shell(o.args...),
 		Facts: [][2]string{{"format", r.Format}, {"operations", fmt.Sprint(operations)},
 			{"objects", fmt.Sprint(len(findings))}}}
 }

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/usertext"
+
 	"concord/cmd/sim/arguments"
 	"concord/cmd/sim/traces"
 	"concord/internal/typo"
@@ -166,11 +168,11 @@ func describe(sc explore.Scenario) string {
 
 // play replays the trace in a file.
 func (c *command) play() (code int, err error) {
-	data, err := os.ReadFile(c.replay)
+	data, err := usertext.ReadFile(c.replay)
 	if err != nil {
 		return 0, err
 	}
-	golden := strings.NewReplacer("\r\n", "\n", "\ufeff", "").Replace(string(data))
+	golden := strings.ReplaceAll(string(data), "\r\n", "\n")
 	if !strings.Contains(golden, "\n----") {
 		return 0, fmt.Errorf("%s is not a golden trace: each command must be followed by a line of four dashes", c.replay)
 	}

@@ -139,7 +139,7 @@ func (f *flags) chooseMode(fs *flag.FlagSet) error {
 		f.mode = quietPool
 		arguments.Only(fs, "-quiet-pool", one...)
 		return nil
-	case arguments.OneSeed(fs):
+	case arguments.Given(fs, "seed"):
 		f.mode = single
 		arguments.Only(fs, "-seed", append(one, "hostile", "unjudged", "hashes", "set", "without", "html",
 			"steered", "shrink")...)

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"concord/internal/escape"
+
 	"concord/cmd/sim/arguments"
 	"concord/cmd/sim/traces"
 	"concord/sim/study"
@@ -21,7 +23,7 @@ func drawCommand(file string) report.DrawCommand {
 		file = "./" + file
 	}
 	return func(row int, seed uint64) string {
-		return arguments.Named("go run ./cmd/{program} study ") + fmt.Sprintf("%s -draw=%d:%d", arguments.Quoted(file), row, seed)
+		return arguments.Named("go run ./cmd/{program} study ") + fmt.Sprintf("%s -draw=%d:%d", escape.Shell(file), row, seed)
 	}
 }
 

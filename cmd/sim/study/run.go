@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/term"
+
 	"concord/cmd/sim/arguments"
 	"concord/internal/version"
 	"concord/sim/study"
@@ -112,7 +114,7 @@ func watch(ctx context.Context, name string, plan *study.Plan, parallel int) err
 		study.Printable(name), len(plan.Cells), plan.Seeds, plan.Workers(parallel))
 	announce(plan, parallel)
 	every, format := 5*time.Second, "%s\n"
-	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
+	if term.IsTerminal(int(os.Stderr.Fd())) {
 		every, format = time.Second, "\r%-70s\r"
 		defer fmt.Fprintf(os.Stderr, format, "")
 	}

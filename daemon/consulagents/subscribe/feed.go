@@ -147,8 +147,7 @@ func (all *feeds) leave(f *feed) {
 	}
 }
 
-// followRights makes the feeds of a token read again when its permissions may have changed. A feed may be resting, and
-// servers of earlier releases do not end a blocking read for that.
+// followRights makes the feeds of a token read again when its permissions may have changed. A feed may be resting.
 func (all *feeds) followRights(ctx context.Context, a asker, au *audience) {
 	q := blocking.Query{Do: all.s.agent.Do, Request: wire.Request{Datacenter: a.datacenter, Token: a.token},
 		Read:  wire.Read{Query: &catalog.RightsQuery{Client: catalog.Client{Token: a.token}}, Consistency: wire.Stale},

@@ -90,9 +90,8 @@ func (c *Client) Request(ctx context.Context, name string, kind ca.KeyKind, vali
 }
 
 // Install gives the certificate of a request to Vault, and returns the new issuer. The trial needs no issuer. The
-// mount's other issuers stay, so that a server can use them until the cluster knows the new one. mixed says that a
-// server of the cluster can sign only with Consul's role.
-func (c *Client) Install(ctx context.Context, cert string, trial Order, mixed bool) (issuer string, err error) {
+// mount's other issuers stay, so that a server can use them until the cluster knows the new one.
+func (c *Client) Install(ctx context.Context, cert string, trial Order) (issuer string, err error) {
 	at := c.cfg.intermediate()
 	// Consul signs with the mount's default issuer, which Vault can be set to replace at each import.
 	followed, err := c.followLatest(ctx, false)
@@ -119,7 +118,7 @@ func (c *Client) Install(ctx context.Context, cert string, trial Order, mixed bo
 		return "", errors.New("the key of the new intermediate certificate was deleted in Vault: try again")
 	}
 	// Without a role the issuer is still as good as the last one, and a retry would only add another.
-	return trial.Issuer, unlessForbidden(c.provideRole(ctx, trial, mixed))
+	return trial.Issuer, unlessForbidden(c.provideRole(ctx, trial))
 }
 
 // followLatest sets default_follows_latest_issuer at the intermediate mount, if that has a default issuer and the

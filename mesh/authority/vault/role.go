@@ -17,7 +17,7 @@ import (
 // Consul has Vault take them from the request, so the two cannot use one role at the same time.
 const (
 	ownRole = "concord-leaf"
-	// sharedRole is Consul's. Releases up to concord.6 use it too, and so does this one if a policy refuses ownRole.
+	// sharedRole is Consul's. Concord uses it too if a policy refuses ownRole.
 	sharedRole = "leaf-cert"
 )
 
@@ -87,9 +87,9 @@ func (c *Client) signAsOwn(ctx context.Context, o Order) ([]byte, error) {
 	return c.signAs(ctx, c.attempt, ownRole, o)
 }
 
-// provideRole gives a new issuer a role. It overwrites sharedRole only if the policy, or a server of an earlier
-// release, leaves no other way to sign. It creates a missing sharedRole in any case, for a rollback to such a release.
-func (c *Client) provideRole(ctx context.Context, trial Order, mixed bool) error {
+// provideRole gives a new issuer a role. It overwrites sharedRole only if the policy leaves no other way to sign. It
+// creates a missing sharedRole in any case, because the policy may be narrowed later.
+func (c *Client) provideRole(ctx context.Context, trial Order) error {
 	_, err := c.signAsOwn(ctx, trial)
 	switch {
 	case status(err) == http.StatusForbidden:
@@ -97,7 +97,7 @@ func (c *Client) provideRole(ctx context.Context, trial Order, mixed bool) error
 	case err != nil && !refused(err):
 		return err
 	}
-	if _, err := c.signAs(ctx, c.attempt, sharedRole, trial); lacksRole(err) || mixed && errors.Is(err, errNames) {
+	if _, err := c.signAs(ctx, c.attempt, sharedRole, trial); lacksRole(err) {
 		return unlessForbidden(c.writeRole(ctx, c.attempt, sharedRole))
 	}
 	return nil

@@ -21,9 +21,7 @@ type portsFile struct {
 	local.AssignedPorts
 }
 
-// noPort stands among the shared ports of a file that has tags. An earlier release does not know the tags, and would keep the
-// file as it is. After a rollback, the tags would then be stale, and pass for an edit at the next upgrade. But that release
-// corrects the shared ports at its start, and so writes the file without the tags.
+// noPort stands among the shared ports of a file with tags that concord.7 has written. It means nothing.
 const noPort = 0
 
 func (s *Store) portsPath() string { return filepath.Join(s.dir(local.PersistPorts), "assigned") }
@@ -43,11 +41,7 @@ func (s *Store) savePorts(ports *local.AssignedPorts) error {
 	if ports == nil {
 		return remove(s.portsPath())
 	}
-	f := portsFile{version, *ports}
-	if len(f.Tags) > 0 {
-		f.Shared = append(slices.Clip(f.Shared), noPort)
-	}
-	data, err := json.Marshal(f)
+	data, err := json.Marshal(portsFile{version, *ports})
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/internal/checksum"
 	"concord/internal/durable"
 	"concord/node/local"
 )
@@ -292,4 +293,20 @@ func TestUnreadableServiceIsNotTakenForGone(t *testing.T) {
 			require.Equal(t, []string{"Web"}, p.Unreadable)
 		}
 	}
+}
+
+func TestPortsOfConcord7Open(t *testing.T) {
+	t.Parallel()
+	const stored = `{"version":1,"sidecars":{"a":21000},"exposed":{"b":21500},"shared":[21000,0],"active":{"services":["c"],` +
+		`"checks":["d"]},"denied":{"services":["e"],"checks":["f"]},"tags":{"g":["replica"]}}`
+	s := open(t, t.TempDir())
+	require.NoError(t, os.MkdirAll(filepath.Dir(s.portsPath()), 0o700))
+	require.NoError(t, os.WriteFile(s.portsPath(), checksum.Append([]byte(stored)), 0o600))
+	p, problems, err := s.Load(noon)
+	require.NoError(t, err)
+	require.Empty(t, problems)
+	require.Equal(t, local.AssignedPorts{Sidecars: map[string]int{"a": 21000}, Exposed: map[string]int{"b": 21500},
+		Shared: []int{21000}, Active: local.ActiveRivals{Services: []string{"c"}, Checks: []string{"d"}},
+		Denied: local.DeniedClaims{Services: []string{"e"}, Checks: []string{"f"}},
+		Tags:   map[string][]string{"g": {"replica"}}}, p.Ports)
 }

@@ -83,7 +83,7 @@ func (c *Core) announceVerdicts(now time.Duration, v *View) time.Duration {
 			continue
 		}
 		c.emit(Announce{member.ID, vs})
-		// A leader of concord.4, or one with AllowDivergence, does not stop. It must not pass its state on.
+		// A leader with AllowDivergence does not stop. It must not pass its state on.
 		if overruled && member.ID == v.Leader && c.doubt == nil {
 			c.emit(Depose{member.ID, v.Term})
 		}

@@ -54,7 +54,7 @@ const FormatFile = segment.FormatFile
 
 // Sizes say how large the log's files are. A field that is zero gets its default. Segment is the size of one file, by
 // default 16 MiB. Ahead is how many zero bytes are written at once to preallocate space after the log's end, by default
-// 1 MiB. Spares has no effect, because old files are deleted.
+// 1 MiB.
 type Sizes = segment.Sizes
 
 // Log is the Raft log of one server. One goroutine writes to it. Any goroutine may read the entries and the state

@@ -22,8 +22,6 @@ type Sizes struct {
 	Segment int64
 	// Ahead is how many zeros are written at once ahead of the end; default 1 MiB, which is the most.
 	Ahead int64
-	// Spares has no effect, because old files are deleted. It remains for the programs that set it.
-	Spares int
 }
 
 func (s Sizes) withDefaults() Sizes {

@@ -1,0 +1,84 @@
+// Package usertext turns the files that people write into text. It reads UTF-8, and UTF-16 with a byte order mark.
+package usertext
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// ErrEncoding tells that a file has another encoding, or is no text.
+var ErrEncoding = errors.New("this is not text in UTF-8: save the file as UTF-8")
+
+// NewReader returns the text of r in UTF-8, without a mark. It is for long files, whose readers call Check.
+func NewReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+}
+
+// Check returns ErrEncoding unless a part of the output of NewReader is text.
+func Check(text []byte) error {
+	if bytes.IndexByte(text, 0) >= 0 || !utf8.Valid(text) {
+		return ErrEncoding
+	}
+	return nil
+}
+
+// Decode returns the text of a file's content. With ErrEncoding it returns the text too, and the error names the line.
+func Decode(file []byte) ([]byte, error) {
+	text, err := io.ReadAll(NewReader(bytes.NewReader(file)))
+	if err != nil {
+		return nil, err
+	}
+	if !bytes.Contains(text, []byte("\n")) { // otherwise a comment would hide all lines after it
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; Check(line) != nil {
+			return text, fmt.Errorf("line %d: %w", number, ErrEncoding)
+		}
+	}
+	return text, nil
+}
+
+// ReadFile is Decode for the file at a path. Its errors name the file.
+func ReadFile(path string) ([]byte, error) {
+	file, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	text, err := Decode(file)
+	if err != nil {
+		err = fmt.Errorf("%s: %w", path, err)
+	}
+	return text, err
+}
+
+// ReadPEM is ReadFile for certificates and keys. The comments around their blocks may have any encoding.
+func ReadPEM(path string) ([]byte, error) {
+	text, err := ReadFile(path)
+	if bytes.Contains(text, []byte("-----BEGIN ")) {
+		return text, nil
+	}
+	return text, err
+}
+
+// ReadKeyPair is tls.LoadX509KeyPair with ReadPEM.
+func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := ReadPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := ReadPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
