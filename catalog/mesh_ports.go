@@ -27,16 +27,6 @@ func (p Proxy) markPorts(c *field.Coder) {
 	c.Bool(&named)
 }
 
-// withoutPorts is a proxy that serves the default port only. Its upstreams are gone, too.
-func (p Proxy) withoutPorts() Proxy {
-	if !p.namesPorts() {
-		return p
-	}
-	c := p.Config()
-	c.LocalServicePorts, c.Upstreams = nil, nil
-	return c.Proxy()
-}
-
 const portNameRule = "in the mesh, the name of a port has up to 63 letters, digits, dashes and underscores"
 
 // fitsMesh tells whether DNS, TLS and Envoy can all carry the name of a port.

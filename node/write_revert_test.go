@@ -61,14 +61,6 @@ func (c *cluster) aFollower() *host {
 	return c.hosts[slices.IndexFunc(c.hosts, func(h *host) bool { return h != c.boss() })]
 }
 
-// endsRollback tells whether the host has applied an entry that concord.3 does not know.
-func (h *host) endsRollback() bool {
-	return slices.ContainsFunc(h.commands, func(e []byte) bool {
-		_, command := wire.CutOrigin(e)
-		return max(wire.CommandKind(e), wire.CommandKind(command)) >= catalog.SinceAllowance
-	})
-}
-
 func revertOf(resp *wire.Response) *catalog.Reverted {
 	return resp.Result.Record.Value.(*catalog.Reverted)
 }

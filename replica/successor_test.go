@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -22,16 +21,6 @@ func (s *scene) recoverAt(h *poolHost) {
 func (s *scene) cutOff(units time.Duration) {
 	for _, link := range []virtual.Link{{From: 0, To: 1}, {From: 1, To: 0}} {
 		s.time.After(units*s.unit, "heal", 0, s.net.Cut(link))
-	}
-}
-
-func (s *scene) editControls(edit func(*control)) {
-	s.tamper = func(message []byte) []byte {
-		if c := new(control); json.Unmarshal(message, c) == nil {
-			edit(c)
-			message, _ = json.Marshal(c)
-		}
-		return message
 	}
 }
 

@@ -205,21 +205,3 @@ func (c *caller) rejoin() {
 	c.agent.Start()
 	c.agent.WaitForLeader()
 }
-
-// exportFar exports the service that the calls expect of the peer.
-func exportFar(partner *testcluster.Agent) {
-	const node = `{"Node":"n","Address":"127.0.0.9","Service":`
-	partner.Must("PUT", "/v1/catalog/register", node+`{"Service":"far"}}`)
-	partner.Must("PUT", "/v1/catalog/register", node+`{"Service":"far-proxy","Kind":"connect-proxy","Port":1,
-		"Proxy":{"DestinationServiceName":"far"}}}`)
-	partner.Must("PUT", "/v1/config", `{"Kind":"exported-services","Name":"default",
-		"Services":[{"Name":"far","Consumers":[{"Peer":"dc1"},{"Peer":"again"}]}]}`)
-}
-
-// farSubset is in the state of callerProxy once the routing that routeFar writes has arrived.
-const farSubset = "chosen"
-
-func routeFar(partner *testcluster.Agent) {
-	partner.Must("PUT", "/v1/config", fmt.Sprintf(`{"Kind":"service-resolver","Name":"far","DefaultSubset":%q,
-		"Subsets":{%[1]q:{"OnlyPassing":true}}}`, farSubset))
-}
