@@ -28,7 +28,7 @@ func newCheckout(t *testing.T) checkout {
 	c.git("config", "user.name", "test")
 	c.git("config", "user.email", "test@example.com")
 	c.write("internal/search/doc.txt", "")
-	c.write("go.mod", "module concord\n\ngo 1.26\n")
+	c.write("go.mod", "module concord\n\ngo 1.27\n")
 	c.write("sum/sum_test.go", "package sum\n\nimport \"testing\"\n\nfunc TestOld(*testing.T) {}\n")
 	c.commit("begin")
 	return c

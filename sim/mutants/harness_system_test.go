@@ -93,7 +93,7 @@ func TestOnlyTheActiveBugHasAnEffect(t *testing.T) {
 	t.Parallel()
 	need.Go(t)
 	h := Harness{Root: t.TempDir()}
-	require.NoError(t, os.WriteFile(filepath.Join(h.Root, "go.mod"), []byte("module shapes\n\ngo 1.26\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(h.Root, "go.mod"), []byte("module shapes\n\ngo 1.27\n"), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(h.Root, "main.go"), []byte(shapes), 0o600))
 	cases := []struct{ old, new, want string }{
 		{`"a"`, `"A"`, "1Ab2 [3 4]cfalsed[f g]e"},
