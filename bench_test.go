@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/durable"
+	"concord/internal/sys/durable"
 )
 
 // groups are the benchmarks of the folder bench that this package runs.

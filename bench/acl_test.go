@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/agent/daemon"
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/daemon"
-	"concord/node"
-	"concord/wire"
+	"concord/catalog/acl"
 )
 
 // BenchmarkACLs puts and gets a key at one server: without ACLs, with the token that may do everything, and with one of

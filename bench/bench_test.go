@@ -14,9 +14,9 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/sim"
-	"concord/wire"
 )
 
 // spread runs f b.N times, by so many goroutines.

@@ -14,14 +14,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	dnsapi "concord/api/dns"
-	"concord/daemon"
+	dnsapi "concord/agent/api/dns"
+	"concord/agent/daemon"
+	"concord/agent/node"
+	"concord/agent/test/testcluster"
+	"concord/agent/wire"
 	"concord/gossip"
-	"concord/internal/testcluster"
-	"concord/node"
 	"concord/raft/autopilot"
 	"concord/swim"
-	"concord/wire"
 )
 
 // servers starts n servers that form a cluster, and returns them with the leader first.

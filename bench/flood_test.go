@@ -18,9 +18,9 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"concord/api/endpoint"
+	"concord/agent/api/endpoint"
 	"concord/bench/cluster"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 // BenchmarkFlood lets one of 50 clients of an agent flood three servers, and limits it with the entry that the doctor

@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
 	"concord/gossip"
 	"concord/internal/prng"
 	"concord/swim"
-	"concord/wire"
 )
 
 func gossipAddr(i int) netip.AddrPort {

@@ -16,7 +16,7 @@ import (
 
 	"concord/bench/cluster"
 	"concord/catalog"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 const (

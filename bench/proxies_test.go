@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"concord/agent/mesh/xds"
+	"concord/agent/test/testcluster"
 	"concord/bench/proxy"
-	"concord/internal/testcluster"
-	"concord/mesh/xds"
 )
 
 const (

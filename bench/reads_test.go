@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // TestReadsShowWhatWasAcknowledged: a writer's write is acknowledged. Readers on their own goroutines, which do not

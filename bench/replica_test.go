@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/testcluster"
+	"concord/agent/test/testcluster"
 	"concord/replica"
 	"concord/transport/sockets"
 )

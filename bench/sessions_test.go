@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"concord/agent/test/testcluster"
 	"concord/catalog"
-	"concord/internal/testcluster"
 )
 
 // processorTime is what a process has used so far, in the ticks of Linux: 10 ms.

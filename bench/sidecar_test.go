@@ -16,14 +16,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/ca"
+	"concord/agent/mesh/authority"
+	"concord/agent/mesh/sidecar"
+	"concord/agent/mesh/state"
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/internal/cputime"
-	"concord/internal/freeport"
-	"concord/mesh/authority"
-	"concord/mesh/sidecar"
-	"concord/mesh/state"
+	"concord/internal/ca"
+	"concord/internal/sys/cputime"
+	"concord/internal/test/freeport"
 )
 
 const meshDomain = "11111111-2222-3333-4444-555555555555.consul"

@@ -18,7 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/testcluster"
+	"concord/agent/test/testcluster"
 )
 
 const streams = 5000

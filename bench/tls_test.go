@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/ca"
-	"concord/daemon"
+	"concord/agent/daemon"
+	"concord/internal/ca"
 	"concord/transport/certs"
 )
 

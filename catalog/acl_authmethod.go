@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 
@@ -26,7 +26,7 @@ type AuthMethod struct {
 	RaftIndex
 }
 
-// Settings are those of an auth method, as a JSON object. Package node/login reads them.
+// Settings are those of an auth method, as a JSON object. Package agent/node/login reads them.
 type Settings string
 
 // UnmarshalJSON takes the text as it is.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

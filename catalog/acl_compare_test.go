@@ -11,7 +11,7 @@ import (
 func accessorOf(i int) string { return fmt.Sprintf("%08x-0000-4000-8000-00000000000a", i) }
 func keptSecret(i int) string { return fmt.Sprintf("%08x-0000-4000-8000-00000000000b", i) }
 
-// aclPage reads a page of some records, as node/machine does.
+// aclPage reads a page of some records, as agent/node/machine does.
 func aclPage(m *machine, cursor []byte, records int) *SnapshotPage {
 	lo, hi := (&SnapshotQuery{ACLs: true}).Range()
 	if cursor != nil {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/internal/some"
 	"concord/internal/prng"
 	"concord/swim/coordinate"

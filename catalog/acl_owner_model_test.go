@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // This model says which permission a changed row needs. It reads only the rows before and after a command, and uses

@@ -12,7 +12,7 @@ import (
 
 	"concord/catalog/level"
 	"concord/internal/prng"
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/store"
 )
 

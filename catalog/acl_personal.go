@@ -1,6 +1,6 @@
 package catalog
 
-import "concord/acl"
+import "concord/catalog/acl"
 
 // Personal is a query that filters while it scans. So it neither copies nor visits all that its client may not see.
 type Personal interface {

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 
@@ -16,7 +16,7 @@ type Policy struct {
 	ID          string
 	Name        string
 	Description string
-	Rules       string   // as people write them (acl/policy)
+	Rules       string   // as people write them (catalog/acl/policy)
 	Datacenters []string `json:",omitempty"` // empty: all
 	Hash        []byte
 	// Compiled is what Rules means. It is in the record, so that all servers agree on it, whatever their releases.

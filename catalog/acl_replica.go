@@ -3,7 +3,7 @@ package catalog
 import (
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

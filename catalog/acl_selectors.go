@@ -1,6 +1,6 @@
 package catalog
 
-import "concord/acl"
+import "concord/catalog/acl"
 
 // A client learns whether records were dropped from its answer. If it selects by metadata or tags, that would tell it
 // whether a hidden record matches its guess. So it then learns only whether its permissions could drop any.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // selecting are all queries that select by metadata or tags, with a guess at these.

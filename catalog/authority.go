@@ -3,7 +3,7 @@ package catalog
 import (
 	"errors"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

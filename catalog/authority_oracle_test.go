@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // writeAuthority replaces the authority if the client knew the current one. What is equal keeps its indexes.

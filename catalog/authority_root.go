@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // AuthorityConfig says who signs certificates for services, and how (/v1/connect/ca/configuration).

@@ -3,7 +3,7 @@ package catalog
 import (
 	"bytes"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 	"concord/raft/autopilot"
 )

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/internal/field"
 )

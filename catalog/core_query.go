@@ -35,7 +35,7 @@ const (
 	Heavy
 )
 
-// EffortOf says how node/machine should answer a query.
+// EffortOf says how agent/node/machine should answer a query.
 func EffortOf(q Query) Effort { return q.effort() }
 
 // Topics names what a watcher of q watches: whenever the answer changes, one of them is touched.

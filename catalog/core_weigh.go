@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/catalog/level"
 	"concord/internal/field"

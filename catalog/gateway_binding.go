@@ -3,7 +3,7 @@ package catalog
 import (
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/internal/field"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 func TestAFloodOfWritesLeavesTheUndoOfADeletion(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // PastWindow has the first change after a moment of each key in a range of names. The history is not ordered by name,

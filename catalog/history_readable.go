@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 )
 

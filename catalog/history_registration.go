@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

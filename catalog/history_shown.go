@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 
@@ -311,7 +311,7 @@ func (q *KVGetQuery) run(r *reader) Answer {
 // KVListQuery reads all keys with a prefix: []*DirEntry.
 type KVListQuery struct {
 	Prefix string
-	// View asks node/machine for the list in pages, if it is long. All pages are of the same moment, to which the
+	// View asks agent/node/machine for the list in pages, if it is long. All pages are of the same moment, to which the
 	// reader gives a name that no other reader has. Everybody else may answer with the whole list.
 	View string
 	// From is the key with which the page begins: Answer.Next of the page before. Empty: this is the first page.

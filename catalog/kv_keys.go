@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sort"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

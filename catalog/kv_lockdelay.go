@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

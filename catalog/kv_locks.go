@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Paged is a query for a list of keys that node/machine can send in pages. KVListQuery explains view and from.
+// Paged is a query for a list of keys that agent/node/machine can send in pages. KVListQuery explains view and from.
 type Paged interface {
 	Query
 	// WithPage returns the query for a page of the same list, or without a view for all of it.

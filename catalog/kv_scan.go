@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sort"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // viewerOfTree is the viewer of the keys with a prefix. It has no rights to look at if the client may read them all.

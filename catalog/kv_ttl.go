@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 )
 
 // TestMain draws fewer cases outside the search tier, because one takes up to a sixth of a second. With -short, rapid

@@ -10,7 +10,7 @@ import (
 
 	"concord/catalog/entry"
 	"concord/internal/field"
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // Mesh has a service's settings for the service mesh.

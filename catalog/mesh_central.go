@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"concord/catalog/entry"
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // MergeCentralConfig adds to a proxy or gateway what the configuration entries say about it. What the instance says

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/internal/field"
 )

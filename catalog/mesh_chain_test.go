@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // TestChainsCompile: entries that were accepted have a chain at every later index, wherever the client is and whatever

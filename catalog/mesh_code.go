@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // Code lists what a proxy's configuration brings into its Envoy that needs mesh:write (entry.HasCode). Equal parts have

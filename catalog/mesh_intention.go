@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/internal/field"
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // Intention says whether one service may connect to another: a source of a service-intentions entry.

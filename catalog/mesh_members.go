@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // This file answers an InstancesQuery with Mesh ("The names in the mesh" in DESIGN.md).

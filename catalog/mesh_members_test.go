@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/internal/some"
 	"concord/catalog/level"
 )

@@ -3,7 +3,7 @@ package catalog
 import (
 	"cmp"
 
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // UpstreamKey identifies the destination of an upstream. The name alone does not: a prepared query, another

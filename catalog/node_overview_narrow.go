@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // An OverviewQuery with Services or Around has only some instances, and the nodes that they are on.

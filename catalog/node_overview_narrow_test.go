@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // A token learns neither where a hidden service runs, nor whether a hidden proxy has an upstream.

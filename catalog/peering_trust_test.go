@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/ca"
+	"concord/internal/ca"
 )
 
 // A trust domain belongs to one peering, and to this cluster its own. Only exported services hear of it.

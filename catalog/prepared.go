@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

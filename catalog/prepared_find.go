@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/template"
 	"concord/internal/field"
-	"concord/internal/pattern"
+	"concord/internal/text/pattern"
 )
 
 // TemplatePrefix is the only kind of template.

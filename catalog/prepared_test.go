@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 )
 
 // The texts are Consul's, because clients show them.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // A client that runs a prepared query sees what its token allows: the instances of that service, and nothing else.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/internal/field"
 )

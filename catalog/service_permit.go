@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // Permissions for nodes, instances and checks. A write needs the permission for the record that it stores, and for the

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -5,11 +5,11 @@ import (
 	"math"
 	"reflect"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 
-// SinceQuery asks for a list, or for what has changed in it since an index: *Changes. node/machine knows the past. Run
+// SinceQuery asks for a list, or for what has changed in it since an index: *Changes. agent/node/machine knows the past. Run
 // does not, so it answers with the whole list.
 type SinceQuery struct {
 	Query Query  // for the list

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // keyChangeFinder finds the changes of a list of keys, as far as its viewer may see them.

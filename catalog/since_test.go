@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"time"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/catalog/level"
 	"concord/internal/field"
 )
 
-// SnapshotQuery reads the whole state of one moment, page by page (GET /v1/snapshot). node/machine answers it with a
+// SnapshotQuery reads the whole state of one moment, page by page (GET /v1/snapshot). agent/node/machine answers it with a
 // *SnapshotPage; Run cannot.
 type SnapshotQuery struct {
 	// ID names the snapshot. The reader chooses an ID that no other reader has.

@@ -1,6 +1,6 @@
 package catalog
 
-import "concord/acl"
+import "concord/catalog/acl"
 
 // TokenKeys is where the keys of tokens begin and end in a snapshot.
 func TokenKeys() (from, to []byte) { return key(tableTokens), key(tableTokenSecrets) }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // Permissions of transactions. A client gets the error of each operation that it may not do. What it may not read is

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"concord/acl"
+	"concord/catalog/acl"
 )
 
 // txnRead carries out an operation that only reads. Any other one has an unknown verb.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"concord/catalog/entry"
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // VirtualAddress is the name of the tagged address at which a transparent proxy catches connections to a service.

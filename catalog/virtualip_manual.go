@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

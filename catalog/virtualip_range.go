@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"concord/acl"
+	"concord/catalog/acl"
 	"concord/internal/field"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/client"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 // latency is how long the played agent takes for a stream's first results.

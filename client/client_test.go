@@ -17,10 +17,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/daemon"
+	"concord/agent/node"
+	"concord/agent/test/testcluster"
 	"concord/client"
-	"concord/daemon"
-	"concord/internal/testcluster"
-	"concord/node"
 )
 
 // start starts an agent, and returns the address of its API.

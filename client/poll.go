@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 const (

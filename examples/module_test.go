@@ -19,8 +19,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/freeport"
-	"concord/internal/need"
+	"concord/internal/test/freeport"
+	"concord/internal/test/need"
 )
 
 // Go compiles a fetched copy again, with all modules that it needs.

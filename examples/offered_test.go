@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/gossip"
-	"concord/internal/need"
+	"concord/internal/test/need"
 	"concord/raft"
 	"concord/swim"
 	"concord/swim/coordinate"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 )
 
 // flaw makes the results of a host's machine wrong: once, or from an index on in every replay.

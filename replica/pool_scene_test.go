@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 )
 
 // scene is a pool with one cluster, whose operator follows a script. The seed chooses the machines, the bounds, and the

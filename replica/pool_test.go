@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/prng"
 	"concord/raft"
 	"concord/sim/virtual"

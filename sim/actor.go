@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 // actor uses a cluster, or tends it. It has the methods that it needs, and embeds idle for the others.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strconv"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
 	lin "concord/linearizability"
-	"concord/wire"
 )
 
 // aimedClients write on one side of a partition, and read on the other. Ordinary clients soon all wait for the side

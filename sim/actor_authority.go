@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // authorityCreator is a server that looks for the certificate authority of its cluster, and creates one if there is

@@ -3,8 +3,8 @@ package sim
 import (
 	"strconv"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // bulkWriter writes values of Options.Bulk bytes at the leader, one after the other.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node/machine"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // changeReader keeps a copy of a list, and asks only for changes. It asks another agent each time, so that the next

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // editor writes records of all kinds, and expects nothing: check_spare.go judges each entry, and a suite what has

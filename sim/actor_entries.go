@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // entryWriter writes configuration entries that need each other, in any order. The servers refuse some of them.

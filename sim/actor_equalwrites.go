@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // onOffWriter turns a key on and off, so that it soon writes the same again. What was acknowledged last is there.

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"regexp"
 
-	"concord/acl"
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	"concord/catalog"
+	"concord/catalog/acl"
 	lin "concord/linearizability"
-	"concord/node/machine"
-	"concord/wire"
 )
 
 // forwardedWriter writes records of the primary datacenter: an intention, another configuration entry and a policy. It

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	lin "concord/linearizability"
-	"concord/node/machine"
-	"concord/wire"
 )
 
 // A paused agent may respond after the servers have forgotten the key. A repetition would then be a new write.

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node"
 	"concord/gossip"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/swim"
 )
 

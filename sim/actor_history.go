@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
 	lin "concord/linearizability"
-	"concord/wire"
 )
 
 // client does one operation after the other at random agents, and records the results. KV keys are k0, k1, and so on.

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // ttlWriter writes a key with a TTL, sometimes again before its end, and sometimes not. The key is there until then,

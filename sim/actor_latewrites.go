@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 // impatientWriter gives up on writes that take long, and then writes something else through another agent. Once that is

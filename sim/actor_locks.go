@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	lin "concord/linearizability"
-	"concord/wire"
 )
 
 // lockClient takes locks with sessions of its own, keeps them for a while, and gives them back. Others want the same

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/wire"
 )
 
 // pastPrefix has the keys that a pastWriter changes. No other actor expects anything of them, so it may revert them.

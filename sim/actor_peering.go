@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // peeringClient makes a peering, takes over what the other cluster shows, and ends the peering again. Nobody else

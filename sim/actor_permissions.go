@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
-	"concord/acl"
+	"concord/agent/wire"
 	"concord/catalog"
+	"concord/catalog/acl"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // Servers that ask for permissions allow what no rule names. So everyone else goes on without a token. One key has

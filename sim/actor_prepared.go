@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/node/prepared"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node/prepared"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // queryClient has a service with one instance in each datacenter, and a prepared query that finds it. It changes the

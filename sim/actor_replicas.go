@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"concord/acl"
+	"concord/agent/node"
+	"concord/agent/node/identity"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
-	"concord/node/identity"
+	"concord/catalog/acl"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // replicaChecker sees that a secondary datacenter ends with the entries, policies, roles and tokens of the primary. If

@@ -1,8 +1,8 @@
 package sim
 
 import (
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // secondaryWriter sends a secondary datacenter commands that belong in the primary, from agents of all datacenters.

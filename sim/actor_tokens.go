@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"concord/acl"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
+	"concord/catalog/acl"
 )
 
 // tokenIssuer gives tokens that expire, by a role that it also takes away. Nobody can use such a token after its time.

@@ -1,8 +1,8 @@
 package sim
 
 import (
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // useRecorder does what each server's daemon does: it reports that tokens were used. It does not ask first whether they

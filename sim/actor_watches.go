@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // watcher follows a key, a prefix or a service by blocking queries, like a client that waits for changes. It asks again

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
 	"concord/raft"
 	"concord/sim/invariants"
 	ofgossip "concord/sim/pool/invariants"
 	"concord/sim/situation/raftwatch"
 	"concord/sim/trace/safety/running"
 	"concord/swim"
-	"concord/wire"
 )
 
 // checkers reports everything to the invariants.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"concord/wire"
+	"concord/agent/wire"
 )
 
 // ageSlack is by how much a reported age may be too low. A leader takes its state for current while it applies a commit,

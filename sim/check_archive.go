@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"concord/agent/node/machine"
+	"concord/agent/node/machine/machinetest"
 	"concord/catalog"
-	"concord/node/machine"
-	"concord/node/machine/machinetest"
 	"concord/sim/invariants"
 )
 

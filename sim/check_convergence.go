@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node/machine"
 	"concord/catalog"
-	"concord/node/machine"
 	"concord/raft"
 	"concord/sim/trace"
 	"concord/swim"

@@ -3,7 +3,7 @@ package sim
 import (
 	"errors"
 
-	"concord/node/identity"
+	"concord/agent/node/identity"
 )
 
 // staleServer has the data of a cluster that was recovered without it.

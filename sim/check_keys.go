@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"concord/agent/node"
+	"concord/agent/node/machine"
 	"concord/catalog"
-	"concord/node"
-	"concord/node/machine"
 	"concord/sim/invariants"
 )
 

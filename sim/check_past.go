@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/node/machine"
 	"concord/raft"
 	"concord/sim/invariants"
 	"concord/store"
-	"concord/wire"
 )
 
 // pastModel checks this invariant: on each server, a read of keys at an index or a time equals the state at that

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/raft"
-	"concord/wire"
 )
 
 // What liveness mode demands.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"concord/node"
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/raft"
 	"concord/spec/raftspec"
 	"concord/transport"
-	"concord/wire"
 )
 
 // The judge of a server also follows the default and consistent reads of its clients. A node may get a correct index

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
 	"concord/spec"
-	"concord/wire"
 )
 
 // formed returns a cluster that has a leader and no clients.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
 )
 
 // markLag is by how much a stored commit position may be older than the last durable write.

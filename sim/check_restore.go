@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node/machine"
+	"concord/agent/node/machine/machinetest"
+	"concord/agent/wire"
 	"concord/catalog"
 	lin "concord/linearizability"
-	"concord/node/machine"
-	"concord/node/machine/machinetest"
 	"concord/raft"
-	"concord/wire"
 )
 
 // past is what operators did to the whole state of a datacenter. It splits the history into epochs, each of which must

@@ -5,11 +5,11 @@ import (
 	"reflect"
 	"slices"
 
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node/machine"
 	"concord/raft"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // spare is a state machine that follows the committed log and never fails. Servers apply batches, but this one applies

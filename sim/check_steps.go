@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 	"concord/raft/rafttest"
 	"concord/sim/situation/swimwatch"

@@ -4,12 +4,12 @@ import (
 	"net/netip"
 	"slices"
 
+	"concord/agent/wire"
 	"concord/internal/prng"
 	"concord/sim/invariants"
 	"concord/swim"
 	"concord/transport"
 	"concord/transport/seal"
-	"concord/wire"
 )
 
 // wiretapLength is how many messages the stranger has recorded.

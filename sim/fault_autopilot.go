@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 // autopilotFaultKinds give autopilot dead servers, and settings that just allow or forbid their removal.

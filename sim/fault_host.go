@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/wire"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 // The faults of machines and of the cluster's membership.

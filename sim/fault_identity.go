@@ -10,13 +10,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/raft"
 	"concord/store"
 	"concord/swim"
 	"concord/transport"
-	"concord/wire"
 )
 
 // The faults of identity: which node the others take a node for.

@@ -1,11 +1,11 @@
 package sim
 
 import (
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/transport"
-	"concord/wire"
 )
 
 // impostor makes a host's connections to a server fall silent: they look well, but lose everything. Meanwhile a

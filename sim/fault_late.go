@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"concord/agent/wire"
 	"concord/internal/prng"
 	"concord/raft"
 	"concord/transport"
-	"concord/wire"
 )
 
 // lateFaultKinds confront a server with what was true a while ago: an old message, or an old lease.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/internal/prng"
 	"concord/raft"
 	"concord/sim/virtual"
 	"concord/transport"
-	"concord/wire"
 )
 
 // The faults vm-pause and slow-clocks make a lease wrong. Both clocks of the leader stop or slow down together, so the

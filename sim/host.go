@@ -9,19 +9,19 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/node/identity"
+	"concord/agent/node/local"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/invariant"
 	"concord/internal/prng"
-	"concord/node"
-	"concord/node/identity"
-	"concord/node/local"
 	"concord/raft"
 	"concord/sim/trace"
 	"concord/sim/virtual"
 	"concord/spec/raftspec"
 	"concord/swim"
 	"concord/transport"
-	"concord/wire"
 )
 
 type hostState uint8

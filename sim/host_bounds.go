@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
 )
 
 // A server's bounds are as large as the work that its applier does in these times.

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
+	"concord/agent/wire"
 	"concord/raft"
 	"concord/transport"
-	"concord/wire"
 )
 
 // crowd makes each simulated client agent stand for many. A server then spends as much on one agent as on all that it

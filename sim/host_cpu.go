@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 )
 
-// eventLoop is the loop of node/runner on a processor with the costs of Options.CPU, or of a crowd. Inputs wait in a
+// eventLoop is the loop of agent/node/runner on a processor with the costs of Options.CPU, or of a crowd. Inputs wait in a
 // mailbox for each priority. A turn handles them as node.Priority says, fires the timers, and only then drains the node.
 type eventLoop struct {
 	h         *Host

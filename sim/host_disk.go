@@ -5,15 +5,15 @@ import (
 	"errors"
 	"time"
 
-	"concord/node"
-	"concord/node/login"
-	"concord/node/machine"
+	"concord/agent/node"
+	"concord/agent/node/login"
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	"concord/raft"
 	"concord/raft/rafttest"
 	"concord/sim/trace"
 	"concord/store/raftlog"
 	"concord/transport"
-	"concord/wire"
 )
 
 // disk is a host's disk, with the tasks that wait for it: the Raft log, the state, and small files.

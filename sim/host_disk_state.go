@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"concord/node/machine"
+	"concord/agent/node/machine"
 	"concord/store"
 	"concord/store/memstore"
 	"concord/store/pebblestore"

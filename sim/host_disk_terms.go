@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 )
 

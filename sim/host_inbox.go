@@ -3,11 +3,11 @@ package sim
 import (
 	"slices"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/transport"
 )
 
-// inboxLimit is that of node/runner.
+// inboxLimit is that of agent/node/runner.
 const inboxLimit = 16384
 
 // unread is what waits in a connection, because its reader waits for room in a mailbox. So a probe cannot overtake the

@@ -3,10 +3,10 @@ package sim
 import (
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/raft"
 	"concord/transport"
-	"concord/wire"
 )
 
 // Send hands an envelope to the virtual network.

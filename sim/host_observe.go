@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 )
 

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"concord/node"
-	"concord/node/readers"
-	"concord/wire"
+	"concord/agent/node"
+	"concord/agent/node/readers"
+	"concord/agent/wire"
 )
 
 // Read answers a query a little later, from the state at that time. With Host.workerTime it takes a worker, unless
@@ -26,7 +26,7 @@ func (h *Host) Read(t node.ReadTask) {
 	}
 }
 
-// readWorkers are scheduled as those of node/runner are.
+// readWorkers are scheduled as those of agent/node/runner are.
 type readWorkers struct {
 	*readers.Scheduler
 	finish map[*node.ReadTask]func()

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"concord/node"
-	"concord/wire"
+	"concord/agent/node"
+	"concord/agent/wire"
 )
 
 // request is ask for a caller that relies on leases. It does not get a response that may rest on a wrong one.

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/node/local"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node"
-	"concord/node/local"
 )
 
 // Agent carries out the local agent's output. Its checks have no runners, unless an actor plays them.

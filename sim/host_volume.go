@@ -3,13 +3,13 @@ package sim
 import (
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/store"
-	"concord/wire"
 )
 
 // volume is the file system of a server's disk, if that disk has a size. In other runs nothing is measured, so disks
-// are infinite. A volume models what node/runner does about space: the reserve, the measurements that the node gets,
+// are infinite. A volume models what agent/node/runner does about space: the reserve, the measurements that the node gets,
 // and the writes that wait because they would take the last part of the reserve. When you change one of these there,
 // change this file too.
 //

@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
 	lin "concord/linearizability"
-	"concord/node"
 	"concord/sim/interrupt"
 	"concord/transport"
-	"concord/wire"
 )
 
 // repairCluster is a cluster whose repair is interrupted. Its hosts that are no members count as abandoned.

@@ -12,13 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog/level"
-	"concord/internal/tier"
-	"concord/node"
+	"concord/internal/test/tier"
 	"concord/raft"
 	"concord/sim/interrupt"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 var interruptFlag = flag.String("interrupt", "", interrupt.Usage)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 )
 
 // Repro is the content of a file for -repro. Shrink records a failing run in it. A person writes only Options.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 )
 
 // decoder is json.Unmarshal that also refuses unknown and repeated keys, and names each mistake by its path.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 )
 
 // longest bounds each duration, so that no sum overflows.

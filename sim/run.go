@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
 	"concord/internal/prng"
 	lin "concord/linearizability"
-	"concord/node"
 	"concord/sim/trace"
 	"concord/sim/virtual"
 )

@@ -5,13 +5,13 @@ import (
 	"reflect"
 	"strings"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	lin "concord/linearizability"
 	"concord/sim/trace"
 	"concord/sim/trace/rafttrace"
 	"concord/sim/trace/swimtrace"
 	"concord/transport"
-	"concord/wire"
 )
 
 // describeEnvelope decodes a message for the trace.

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 	"concord/sim/trace"
 	"concord/sim/trace/rafttrace"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
 	"concord/catalog"
-	"concord/node"
 	"concord/sim/virtual"
 )
 

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"time"
 
-	"concord/internal/escape"
+	"concord/internal/text/escape"
 
 	"concord/raft"
 	"concord/swim"

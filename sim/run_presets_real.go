@@ -1,8 +1,8 @@
 package sim
 
 import (
+	"concord/agent/node"
 	"concord/internal/prng"
-	"concord/node"
 )
 
 // makeReal gives a run the shipped timing and TCP. Elections take longer, so the schedule is stretched.

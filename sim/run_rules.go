@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 	"concord/swim"
 )

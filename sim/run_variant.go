@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"concord/agent/node"
 	"concord/internal/setting"
-	"concord/node"
 	"concord/raft"
 	"concord/sim/variant"
 	"concord/spec"

@@ -9,13 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/internal/setting"
-	"concord/node"
 	"concord/raft"
 	"concord/sim/situation"
 	"concord/sim/trace/safety"
 	"concord/swim"
-	"concord/wire"
 )
 
 func vary(t *testing.T, o Options, set, without string) Options {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/node"
+	"concord/agent/node"
 )
 
 // TestAgentLeavesAServerWithoutLeader: the agent's only client writes, and gives up each time before the server does.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
-	"concord/internal/tier"
+	"concord/internal/test/need"
+	"concord/internal/test/tier"
 )
 
 var seeds = flag.Int("seeds", 12, "how many seeds the smoke set has")

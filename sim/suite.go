@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
 )
 
 // suite is the workloads, faults and checks that test one promise of the product. The engine knows a suite only by this

@@ -1,8 +1,8 @@
 package sim
 
 import (
+	"concord/agent/node"
 	"concord/internal/prng"
-	"concord/node"
 )
 
 // ailingSuite tests servers that are half alive. Most other faults end within seconds, and a stale read may return any

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 const bulletinKind, bulletinName = "service-defaults", "bulletin"

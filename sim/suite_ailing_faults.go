@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/internal/prng"
 	"concord/raft"
-	"concord/wire"
 )
 
 // ailment is a fault that leaves a server half alive for longer than promisedDelay. A run has at most one at a time.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"concord/wire"
+	"concord/agent/wire"
 )
 
 type readerKind struct {

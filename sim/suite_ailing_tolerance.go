@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/raft"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/node/clusterid"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node"
-	"concord/node/clusterid"
-	"concord/wire"
 )
 
 // clustersSuite tests two clusters with the same datacenter name on one network.

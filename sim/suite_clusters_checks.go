@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
+	"concord/agent/node/identity"
 	"concord/catalog"
-	"concord/node/identity"
 	"concord/raft"
 	"concord/sim/trace/safety"
 	"concord/swim"

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"concord/agent/node"
+	"concord/agent/node/recovery"
 	"concord/internal/prng"
-	"concord/node"
-	"concord/node/recovery"
 	"concord/raft"
 	"concord/swim"
 	"concord/transport"

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"concord/agent/node"
 	"concord/internal/prng"
-	"concord/node"
 )
 
 // fleetSuite tests a large fleet after an outage. All agents then have work at once. If their retries cost more than the

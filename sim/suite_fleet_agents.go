@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node/local"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node/local"
-	"concord/wire"
 )
 
 // The estate of a fleet is that of the sizing guide.

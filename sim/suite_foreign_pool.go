@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
 	"concord/sim/invariants"
 	"concord/swim"
-	"concord/wire"
 )
 
 // foreignPool plays Consul's agents, and what each server hears of them. Their gossip is a library, so this is a model

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/node"
+	"concord/agent/node"
 )
 
 // TestFaultsEndWhileAnAgentLeaves: the host must run again, though it was still up when it was to be restarted.

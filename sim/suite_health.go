@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node"
 	"concord/internal/prng"
-	"concord/node"
 )
 
 // healthSuite tests that discovery serves what works. Other suites compare the catalog with gossip, which cannot tell a host

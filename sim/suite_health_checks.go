@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // healthRecord follows what discovery serves during a trial.

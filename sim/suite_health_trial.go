@@ -4,10 +4,10 @@ import (
 	"net/netip"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/node/local"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
-	"concord/node/local"
-	"concord/wire"
 )
 
 // The times of a trial, from the beginning of the run.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"concord/acl"
+	"concord/agent/wire"
 	"concord/catalog"
+	"concord/catalog/acl"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 // listsSuite tests the copies of lists that client agents keep. It runs beside most other suites.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/node/machine"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
-	"concord/node/machine"
 	"concord/sim/invariants"
-	"concord/wire"
 )
 
 // wholeLists are the results that a datacenter's servers have had. They outlast a rebuild, because a response may still

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // contender competes for a lock that a restore may take away while its session lives on. So, unlike a lockClient, it

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // numberedWriter gives TTLs to keys that consist of digits, and the upkeepChecker expects each to expire. It first

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/node/forward"
 	"concord/internal/prng"
-	"concord/node/forward"
 )
 
 // overloadSuite tests servers that get more work than they can do. If inputs take no time, no queue ever grows, so no
@@ -15,7 +15,7 @@ import (
 // Promise: however large the floods are, the leader stays, its queues are bounded, and modest clients are served.
 //
 // Workloads: floods write values of 16 bytes, 4 KiB or 40 KiB, in closed and open loops, at the leader, a follower, or up
-// to 16 client agents. A client agent also floods the leader's read workers, which the product's node/readers schedules.
+// to 16 client agents. A client agent also floods the leader's read workers, which the product's agent/node/readers schedules.
 // A bystander at the leader, at a follower and at a client agent makes small writes, looks up a key and renews a
 // session. Writes pass the product's admission (suite_overload_admission.go). Ordinary clients run beside them, for
 // their checks of safety.

@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"concord/api/admission"
-	"concord/internal/budget"
-	"concord/wire"
+	"concord/agent/api/admission"
+	"concord/agent/budget"
+	"concord/agent/wire"
 )
 
 // writeBudget drives one of an agent's budgets of writes in virtual time. The queue and all rules are the product's.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 // bystander is a modest client beside the floods. It writes a small key, reads it, and renews a session.

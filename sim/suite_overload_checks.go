@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/raft"
-	"concord/wire"
 )
 
 // What a cluster owes its clients under floods, however large these are.

@@ -3,10 +3,10 @@ package sim
 import (
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/node/readers"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
-	"concord/node/readers"
-	"concord/wire"
 )
 
 // Two floods of reads keep the leader's workers busy. Behind either of them, a bystander would wait too long.

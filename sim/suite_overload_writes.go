@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"concord/api/admission"
+	"concord/agent/api/admission"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 const (

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node"
-	"concord/wire"
 )
 
 // proceduresSuite tests the writes that are no commands, such as changes of the CA. A server passes them to its driver,

@@ -3,10 +3,10 @@ package sim
 import (
 	"fmt"
 
+	"concord/agent/node/machine/machinetest"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node/machine/machinetest"
-	"concord/wire"
 )
 
 // restoreSuite tests restores of archives, and a primary datacenter that is rebuilt.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/raft/autopilot"
-	"concord/wire"
 )
 
 // spaceSuite tests disks that fill up. Each server's disk has a size (host_volume.go). A deletion first costs space, and an open

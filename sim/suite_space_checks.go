@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"concord/wire"
+	"concord/agent/wire"
 )
 
 // spaceDemand is a kind of write, and the room from which on it must commit.

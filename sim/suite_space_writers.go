@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 const (

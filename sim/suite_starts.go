@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
+	"concord/agent/node"
 	"concord/internal/prng"
-	"concord/node"
 )
 
 // startsSuite tests health after agents start again. The catalog outlives its agents. If every host comes back fit, a

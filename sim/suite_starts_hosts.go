@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node/local"
 	"concord/catalog"
-	"concord/node/local"
 )
 
 // defect is why the instances of a host must get no traffic.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"concord/acl"
+	"concord/agent/wire"
 	"concord/catalog"
+	"concord/catalog/acl"
 	"concord/internal/prng"
-	"concord/wire"
 )
 
 // tokensSuite tests agents whose ACL tokens stop being valid. It runs beside the default suite. Consul shares some of

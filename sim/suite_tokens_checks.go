@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node/local"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node/local"
-	"concord/wire"
 )
 
 const (

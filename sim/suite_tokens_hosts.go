@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
+	"concord/agent/node/local"
 	"concord/catalog"
-	"concord/node/local"
 )
 
 // The roles of the tokens at a host. The last three are those of a service, of a check of another, and of the node's.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/catalog/level"
 	"concord/internal/field"
-	"concord/wire"
 )
 
 func upgradeActors(w *World) []actor {

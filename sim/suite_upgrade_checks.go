@@ -3,10 +3,10 @@ package sim
 import (
 	"fmt"
 
+	"concord/agent/wire"
 	"concord/catalog/level"
 	"concord/internal/prng"
 	"concord/raft"
-	"concord/wire"
 )
 
 // cover counts a situation of an upgrade.

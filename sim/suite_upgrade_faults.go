@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog/level"
 	"concord/internal/prng"
 	"concord/raft"
-	"concord/wire"
 )
 
 // upgradeFaultKinds are what an operator does during an upgrade, at any moment and in any order.

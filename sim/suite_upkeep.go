@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/raft"
 )
 

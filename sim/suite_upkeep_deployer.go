@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"concord/agent/node/local"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node/local"
-	"concord/wire"
 )
 
 // deployer changes the services and checks at one agent. It also changes that agent's records in the catalog, which

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 // exampleSuite returns the files that docs/extending.md writes or changes for its suite, and the command that runs it.

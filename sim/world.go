@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"time"
 
+	"concord/agent/node"
 	"concord/internal/prng"
 	lin "concord/linearizability"
-	"concord/node"
 	"concord/sim/situation"
 	"concord/sim/situation/swimwatch"
 	"concord/sim/variant"

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
+	"concord/agent/node"
 	"concord/catalog"
-	"concord/node"
 	"concord/raft"
 )
 

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/raft"
 	"concord/sim/virtual"
 	"concord/transport"
-	"concord/wire"
 )
 
 // network carries the nodes' envelopes over the links of the virtual network, which may lose, double and reorder
@@ -190,7 +190,7 @@ func (n *network) stream(l link, from, to *Host, e transport.Envelope) {
 const (
 	// largeAnswer is the least size of an answer that travels in parts, in bytes. The simulator's are small.
 	largeAnswer = 512
-	// requestMark and answerMark are the first bytes of a request to another node, and of its answer (node/call.go).
+	// requestMark and answerMark are the first bytes of a request to another node, and of its answer (agent/node/call.go).
 	requestMark, answerMark = 1, 2
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/swim"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/swim"
-	"concord/wire"
 )
 
 // twoDatacenters is a pair of clusters at rest, connected by one join of one server.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 )
 
 // Kind says what depends on a rule.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"concord/internal/agentproc"
-	"concord/internal/freeport"
+	"concord/agent/test/agentproc"
+	"concord/internal/test/freeport"
 )
 
 // Patience bounds each wait for a cluster.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/agentproc"
+	"concord/agent/test/agentproc"
 )
 
 // Process is a server or a client agent.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/agentproc"
+	"concord/agent/test/agentproc"
 )
 
 // The products that a Program can be.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"concord/bench/cluster"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 // rest lets a new cluster reach its steady state. The random part puts the failure anywhere between two of its timers.

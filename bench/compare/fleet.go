@@ -13,7 +13,7 @@ import (
 
 	"concord/bench/cluster"
 	"concord/bench/compare/scale"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"concord/bench/cluster"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 const (

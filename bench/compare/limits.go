@@ -18,8 +18,8 @@ import (
 	"github.com/miekg/dns"
 
 	"concord/bench/cluster"
-	"concord/internal/freeport"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
+	"concord/internal/test/freeport"
 )
 
 const (

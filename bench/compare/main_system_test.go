@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/test/testcluster"
 	"concord/bench/cluster"
-	"concord/internal/testcluster"
 )
 
 func TestMain(m *testing.M) {

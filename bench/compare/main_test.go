@@ -183,11 +183,11 @@ func TestProfileCountsEachTraceOnce(t *testing.T) {
 	const rule = "\n-----------+-------------------------------------------------------\n"
 	traces := strings.Join([]string{"File: concord\nDuration: 2s, Total samples = 2s",
 		"     1.20s   syscall.write\n   net.(*netFD).Write\n   net/http.(*conn).serve",
-		"       key:  value\n     400ms   runtime.memmove\n   concord/api/http.(*Server).serve (inline)\n   net/http.(*conn).serve",
+		"       key:  value\n     400ms   runtime.memmove\n   concord/agent/api/http.(*Server).serve (inline)\n   net/http.(*conn).serve",
 		"     300ms   runtime.mallocgcTiny\n   concord/catalog.key",
 		"     100ms   runtime._System", ""}, rule)
 	r := &results{Samples: []sample{{Row: "get", Role: concord, Profile: secondsByStage(traces)}}}
-	require.Contains(t, r.markdown(), "| sockets 60, `api/http` 20, allocation and GC 15, other 5 |")
+	require.Contains(t, r.markdown(), "| sockets 60, `agent/api/http` 20, allocation and GC 15, other 5 |")
 }
 
 func TestWrongResponsesAreNoSpeed(t *testing.T) {

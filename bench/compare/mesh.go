@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"concord/agent/mesh/xds"
 	"concord/bench/cluster"
 	"concord/bench/proxy"
-	"concord/internal/sleep"
-	"concord/mesh/xds"
+	"concord/internal/sys/sleep"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"concord/bench/cluster"
-	"concord/internal/freeport"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
+	"concord/internal/test/freeport"
 )
 
 const (

@@ -10,15 +10,15 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	dnsapi "concord/api/dns"
+	dnsapi "concord/agent/api/dns"
+	"concord/agent/daemon"
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/daemon"
 	"concord/gossip"
-	"concord/internal/freeport"
-	"concord/node"
+	"concord/internal/test/freeport"
 	"concord/raft/autopilot"
 	"concord/swim"
-	"concord/wire"
 )
 
 var (

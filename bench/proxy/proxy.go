@@ -8,7 +8,7 @@ import (
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc"
 
-	"concord/mesh/xds"
+	"concord/agent/mesh/xds"
 )
 
 // Follow asks for the clusters, their endpoints and the listeners of a proxy. It acknowledges each response, and then

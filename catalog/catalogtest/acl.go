@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"concord/acl"
 	"concord/catalog"
+	"concord/catalog/acl"
 	"concord/catalog/internal/some"
 )
 

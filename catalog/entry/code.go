@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/spelling"
+	"concord/internal/text/spelling"
 )
 
 // An Envoy runs scripts with the private key of its service, and sees all requests. It takes resources that users wrote

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
-	"concord/acl"
-	"concord/internal/spelling"
+	"concord/catalog/acl"
+	"concord/internal/text/spelling"
 )
 
 // Entry is a configuration entry of any kind: a pointer to a structure that begins with a Head.

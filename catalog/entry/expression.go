@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/pattern"
+	"concord/internal/text/pattern"
 )
 
 // checkExpressions tells which regular expression in an entry the proxies cannot read. Envoy refuses a whole

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/fielddocs"
-	"concord/internal/golden"
+	"concord/agent/api/fielddocs"
+	"concord/internal/test/golden"
 )
 
 // referenceHead and referenceACLs have apostrophes in place of backticks.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/internal/pattern"
+	"concord/internal/text/pattern"
 )
 
 // end compiles the comparison for the type that the selector leads to.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 )
 
 type check struct{ Name, Status string }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/internal/pattern"
+	"concord/internal/text/pattern"
 )
 
 // parser reads an expression from left to right, and no part of it twice. It remembers what could have stood at the

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 )
 
 // scope is that of the name "geo-web-5".

@@ -12,7 +12,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/field"
-	"concord/internal/pattern"
+	"concord/internal/text/pattern"
 )
 
 // MaxVersion is the highest Event.Version that this release understands.

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"concord/catalog"
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 )
 
 const id = "640509ed-6366-6b0e-57af-313422e55e6f"

@@ -8,8 +8,8 @@ import (
 
 	clouds "github.com/hashicorp/go-discover"
 
-	"concord/cmd/node/program"
-	"concord/daemon/discover"
+	"concord/agent/cli/program"
+	"concord/agent/daemon/discover"
 )
 
 func main() {

@@ -1,6 +1,6 @@
 // Command concord is the program: an agent, as a server or a client, and the command line that talks to one.
 package main
 
-import "concord/cmd/node/program"
+import "concord/agent/cli/program"
 
 func main() { program.Main() }

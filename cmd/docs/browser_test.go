@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 // People can read and search the site with a keyboard, on a phone and in the dark. testdata/browser.js has the steps.

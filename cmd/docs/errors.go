@@ -18,7 +18,7 @@ import (
 // errorsPage gets a list of all errors of the HTTP API, made from the source of the packages in errorsFrom.
 const errorsPage = "docs/errors.md"
 
-var errorsFrom = []string{"api/http", "api/endpoint", "api/call"}
+var errorsFrom = []string{"agent/api/http", "agent/api/endpoint", "agent/api/call"}
 
 // makers are the functions and types of those packages that make an error, with its status.
 var makers = map[string]string{"BadRequest": "400", "notFound": "404", "userError": "500"}

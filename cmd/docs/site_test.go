@@ -63,7 +63,7 @@ func TestErrorsExist(t *testing.T) {
 	table, err := os.ReadFile("../../" + errorsPage)
 	require.NoError(t, err)
 	source := strings.Builder{}
-	for _, folder := range []string{"api/http", "api/endpoint", "api/call", "api/admission", "catalog", "node", "node/forward"} {
+	for _, folder := range []string{"agent/api/http", "agent/api/endpoint", "agent/api/call", "agent/api/admission", "catalog", "agent/node", "agent/node/forward"} {
 		files, err := fs.Glob(os.DirFS("../.."), folder+"/*.go")
 		require.NoError(t, err)
 		for _, name := range files {

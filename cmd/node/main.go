@@ -1,6 +1,6 @@
 // Command node is the program under the name that the design uses. cmd/concord is the same.
 package main
 
-import "concord/cmd/node/program"
+import "concord/agent/cli/program"
 
 func main() { program.Main() }

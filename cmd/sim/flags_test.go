@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 )
 
 // call runs the command in an empty folder, and returns what it prints and the names of the files that it writes.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 	"concord/sim/mutants"
 )
 
@@ -34,7 +34,7 @@ func TestLinksNoAgent(t *testing.T) {
 		if name == "concord/store/files" { // the interface of a disk, which a protocol of the lab gets
 			continue
 		}
-		require.NotRegexp(t, `^concord/(node|catalog|daemon|api|acl|mesh|config|store|replica)(/|$)|pebble`, name)
+		require.NotRegexp(t, `^concord/(agent|catalog|store|replica)(/|$)|pebble`, name)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/freeport"
+	"concord/internal/test/freeport"
 )
 
 // TestMain makes this program a member, if a test starts it as that.

@@ -21,8 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/gossip"
-	"concord/internal/freeport"
 	"concord/internal/loglimit"
+	"concord/internal/test/freeport"
 	"concord/swim"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/loopback/loopbacktest"
+	"concord/internal/sys/loopback/loopbacktest"
 )
 
 // The listener forgets connections that it has replaced, or that have ended.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/loopback/loopbacktest"
+	"concord/internal/sys/loopback/loopbacktest"
 )
 
 func join(pool *Pool, share int) (p *Part) {

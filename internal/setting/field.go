@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 )
 
 // Schema has what reflection cannot tell about a struct. All of it is optional.

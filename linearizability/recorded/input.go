@@ -8,7 +8,7 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 )
 
 // input is a text that is read one character at a time, however an editor saved it. Each line ends with \n.

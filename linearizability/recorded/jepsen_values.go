@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 	lin "concord/linearizability"
 )
 

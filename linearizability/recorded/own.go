@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 	lin "concord/linearizability"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 	lin "concord/linearizability"
 )
 

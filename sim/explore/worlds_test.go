@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/sim/explore"
 	"concord/sim/explore/raftworld"
 	"concord/sim/explore/swimworld"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/wire"
 )
 
 func instances(status string, ids ...string) (list []*catalog.CheckServiceNode) {

@@ -3,7 +3,7 @@ package invariants
 import (
 	"fmt"
 
-	"concord/node/prepared"
+	"concord/agent/node/prepared"
 )
 
 // Instance is what a test knows of the only instance of a service in a datacenter.

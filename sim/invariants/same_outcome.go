@@ -3,7 +3,7 @@ package invariants
 import (
 	"fmt"
 
-	"concord/wire"
+	"concord/agent/wire"
 )
 
 // SameOutcome: the same entry has the same result on every server that applies it: the state machine

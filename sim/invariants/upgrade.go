@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"concord/agent/wire"
 	"concord/catalog/level"
 	"concord/raft"
-	"concord/wire"
 )
 
 // Upgrade: a cluster writes only what its former release reads, until an operator finishes the upgrade. It never writes

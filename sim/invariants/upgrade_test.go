@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
 	"concord/catalog/level"
 	"concord/raft"
-	"concord/wire"
 )
 
 // upgraded has one server, which the former release has founded and which now runs this release.

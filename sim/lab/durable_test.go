@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 )
 
 // tally is a durable machine. It counts commands, and separately those of its leaders.

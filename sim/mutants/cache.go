@@ -1,8 +1,8 @@
 package mutants
 
-const cacheFile = "node/machine/cache.go"
+const cacheFile = "agent/node/machine/cache.go"
 
-// Cache are the bugs that need a read during a write, which the simulator's one thread never has. Tests in node/machine
+// Cache are the bugs that need a read during a write, which the simulator's one thread never has. Tests in agent/node/machine
 // play those orders step by step, and have to find them: go test -tags system ./sim/mutants -run OfTheCache -v.
 var Cache = []Mutant{
 	{Name: "evaluation-not-hidden", What: "an evaluation that began during a write is shared before that has ended",
@@ -20,9 +20,9 @@ var Cache = []Mutant{
 	{Name: "key-outlives-write", What: "a key is kept although a write ended while it was read", File: cacheFile,
 		Old: "	c.version++ // an evaluation", New: "	// an evaluation"},
 	{Name: "rights-older-than-key", What: "a key that was written during its read is shown with the earlier rights",
-		File: "node/machine/rights.go", Old: "} else if after.Index >", New: "} else if applied > known && after.Index >"},
+		File: "agent/node/machine/rights.go", Old: "} else if after.Index >", New: "} else if applied > known && after.Index >"},
 	{Name: "key-kept-during-write", What: "a key is kept that was read just before its commit",
-		File: "node/machine/cache_keys.go", Old: " && !c.applying", New: ""},
+		File: "agent/node/machine/cache_keys.go", Old: " && !c.applying", New: ""},
 }
 
 const restorerFile = "catalog/snapshot_archive.go"

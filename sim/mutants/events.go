@@ -7,7 +7,7 @@ var events = []Mutant{
 	{Name: "old-events-replayed", What: "an agent delivers events from before it began", File: "swim/event.go",
 		Old: "	h.skipped = h.fired < s.since\n", New: ""},
 	{Name: "step-back-drops-events", What: "an agent whose wall clock is set back takes new events for old",
-		File: "node/clock.go", Preset: "turnover", Old: "		if err := p.NewSessions()",
+		File: "agent/node/clock.go", Preset: "turnover", Old: "		if err := p.NewSessions()",
 		New:  "		p.ClockAhead(max(0, ahead))\n		if err := p.NewSessions()",
 		Also: &Mutant{File: "swim/event_start.go", Old: "	s.since = min(s.since, s.now)\n", New: ""}},
 	{Name: "suspend-drops-events", What: "an agent takes the events that were fired during a long suspend for old",

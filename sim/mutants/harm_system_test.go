@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 var replayCommand = regexp.MustCompile(`(?m)^replay: go run ./cmd/workbench (.*)`)

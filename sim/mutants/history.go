@@ -17,7 +17,7 @@ var history = []Mutant{
 		File: "catalog/acl_token_use.go", Old: "			a.setRecord(useKey(t), ",
 		New: "			a.touchToken(t)\n			a.setRecord(useKey(t), "},
 	{Name: "revert-not-weighed", What: "a revert destroys more than the history holds, and does not say so",
-		Preset: "lite", File: "node/write_stages.go", Old: "	(*proposals).rehearseRevert,", New: ""},
+		Preset: "lite", File: "agent/node/write_stages.go", Old: "	(*proposals).rehearseRevert,", New: ""},
 	{Name: "revert-ignores-changes", What: "a revert overwrites keys that have changed since its dry run", Preset: "lite",
 		File: "catalog/history_revert.go", Old: "v.last > c.UnchangedSince {", New: "v.last > now {"},
 }

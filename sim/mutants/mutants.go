@@ -38,7 +38,7 @@
 //   - Connections leave from another address than bind_addr. Simulated hosts have no sockets;
 //     TestFirewallAdmitsOnlyBindAddresses in agenttest checks it.
 //   - A new agent sends its claim before it has seen who replies (swim.Node.AskFirst). A simulated agent without a pool
-//     has seeds in only one cluster; TestNewAgentJoinsTwoClustersAtOnce in node checks it.
+//     has seeds in only one cluster; TestNewAgentJoinsTwoClustersAtOnce in agent/node checks it.
 package mutants
 
 // Mutant is a bug to plant. It may change the bodies of functions and the values of variables, and add variables.

@@ -85,7 +85,7 @@ var published = []Mutant{
 		File: "raft/read.go", Old: " || a.running[0] != m.ReadID", New: ""},
 	{Name: "read-ids-restart", What: "a server numbers its reads from the beginning after each restart",
 		Source: "TiKV issue 4764, https://github.com/tikv/tikv/issues/4764",
-		File:   "node/read.go", Old: "	rs.confirm.last = s.n.rng.Fork(\"reads\").Uint64() >> 2\n", New: ""},
+		File:   "agent/node/read.go", Old: "	rs.confirm.last = s.n.rng.Fork(\"reads\").Uint64() >> 2\n", New: ""},
 	{Name: "lease-before-commit", What: "a leader uses its lease before it has committed an entry of its term",
 		Source: "TiKV pull request 6340, https://github.com/tikv/tikv/pull/6340",
 		File:   "raft/read.go", Old: "!n.cfg.has(Leases) || !n.ready() ||", New: "!n.cfg.has(Leases) ||"},
@@ -95,7 +95,7 @@ var published = []Mutant{
 		New: "return start + n.cfg.LeaseTimeout, false"},
 	{Name: "consistent-by-lease", What: "a leader answers consistent reads by its lease",
 		Source: "Consul issue 54, https://github.com/hashicorp/consul/issues/54, before Consul had that mode",
-		File:   "node/read.go", Old: "	if r.Consistency != wire.Consistent {\n", New: "	{\n"},
+		File:   "agent/node/read.go", Old: "	if r.Consistency != wire.Consistent {\n", New: "	{\n"},
 
 	{Name: "accuser-confirms", What: "the author of a suspicion counts as a confirmation of it", Liveness: true,
 		Source: "memberlist commit 59781de9, before its release, " +

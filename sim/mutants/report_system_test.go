@@ -11,13 +11,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 	"concord/sim"
 )
 
 // lateLiar fails every preset just after its workloads have begun. So the shrinker can try all of its steps in seconds.
 var lateLiar = Mutant{Name: "late-liar", What: "after six seconds, a follower acknowledges entries that it lacks",
-	File: "node/server.go", Old: "	s.recruit(m)\n",
+	File: "agent/node/server.go", Old: "	s.recruit(m)\n",
 	New: "	if s.recruit(m); m.Type == raft.MsgAppendReply && s.n.now > 6e9 {\n		m.Match += 1000\n	}\n"}
 
 // Each preset shrinks lateLiar to the end. A bug that needs the preset would take minutes, so that one gets a budget.

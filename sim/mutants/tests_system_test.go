@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 // sign shows in the output of tests that they found a bug. Its group names what failed, and the flag runs only that.
@@ -30,7 +30,7 @@ func TestLabFindsTheBugsOfTheDriver(t *testing.T) {
 }
 
 func TestTestsFindTheBugsOfTheCacheAndOfCosts(t *testing.T) {
-	p := plantInTests(t, "./node/machine", slices.Concat(Cache, Costs))
+	p := plantInTests(t, "./agent/node/machine", slices.Concat(Cache, Costs))
 	p.hunt(Cache, failedTest, "-test.run=CacheDuringWrites|CacheAroundACommit|KeyNewerThanTheRights")
 	p.hunt(Costs, failedTest, "-test.run=Room|ShareAScan|PermissionFirst")
 }
@@ -46,15 +46,15 @@ func TestPropertiesFindTheBugsOfTheUndo(t *testing.T) {
 }
 
 func TestTestsFindTheBugsOfStaleAnswers(t *testing.T) {
-	plantInTests(t, "./api/dns/stale", Stale).hunt(Stale, failedTest, "-test.run=ARefusal|ACrash|TheirToken")
+	plantInTests(t, "./agent/api/dns/stale", Stale).hunt(Stale, failedTest, "-test.run=ARefusal|ACrash|TheirToken")
 }
 
 func TestTestsFindMissingRetries(t *testing.T) {
-	plantInTests(t, "./node/duty", DutyRetries).hunt(DutyRetries, failedTest, "-test.run=IsRetried|FailedRead|Recreated")
+	plantInTests(t, "./agent/node/duty", DutyRetries).hunt(DutyRetries, failedTest, "-test.run=IsRetried|FailedRead|Recreated")
 }
 
 func TestTestsFindMissingRepairs(t *testing.T) {
-	plantInTests(t, "./node/local", SyncRepairs).hunt(SyncRepairs, failedTest, "-test.run=ChangesInFlight")
+	plantInTests(t, "./agent/node/local", SyncRepairs).hunt(SyncRepairs, failedTest, "-test.run=ChangesInFlight")
 }
 
 func TestCounterexamplesOfTheModelHarmRealServers(t *testing.T) {

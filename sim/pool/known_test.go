@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/known"
+	"concord/internal/test/known"
 )
 
 // Behind a new firewall, a member hears of a suspicion only from those that it pings. In this seed it pings one member

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/gossip"
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/sim/virtual"
 	"concord/swim"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/prng"
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 )
 
 // breaksAfter returns a mode whose core panics at the last of some faults, if they come in that order.

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 
 	"go.yaml.in/yaml/v3"
 

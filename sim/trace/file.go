@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 // Command runs a command of Quint, such as "typecheck" or "run", and returns what it prints. The command must succeed.

@@ -3,7 +3,7 @@ package files
 import (
 	"os"
 
-	"concord/internal/durable"
+	"concord/internal/sys/durable"
 )
 
 // OS is the file system of the operating system. Only the process's user may read the files that it creates. On Windows

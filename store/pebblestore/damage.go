@@ -14,7 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"concord/internal/media"
+	"concord/internal/sys/media"
 	"concord/store"
 )
 

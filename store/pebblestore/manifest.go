@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
-	"concord/internal/media"
+	"concord/internal/sys/media"
 )
 
 // The MANIFEST is a log of the changes to a store's set of files, and a marker file names the one in use. Pebble takes

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 
-	"concord/internal/media"
+	"concord/internal/sys/media"
 	"concord/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/store"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"concord/internal/prng"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"github.com/stretchr/testify/require"
 )
 

@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 
-	"concord/ca"
+	"concord/internal/ca"
 )
 
 // These errors report settings that cannot work. They have Consul's text where Consul has such an error.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/ca"
+	"concord/internal/ca"
 	"concord/transport"
 )
 

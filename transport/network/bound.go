@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"concord/internal/socketerr"
+	"concord/internal/sys/socketerr"
 )
 
 // Bound is a network whose connections leave from one address of the host, as firewalls may demand.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
-	"concord/internal/interfaces"
-	"concord/internal/loopback"
+	"concord/internal/sys/interfaces"
+	"concord/internal/sys/loopback"
 )
 
 // system is the network of the operating system. It returns the types of package net unwrapped, so callers can set

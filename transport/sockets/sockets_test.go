@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/freeport"
+	"concord/internal/test/freeport"
 	"concord/transport"
 	"concord/transport/sockets"
 	"concord/transport/transporttest"

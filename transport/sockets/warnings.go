@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"concord/internal/socketerr"
+	"concord/internal/sys/socketerr"
 )
 
 // warnings is the log of the transports beneath an endpoint, which have limited the rate of their lines already. It

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"concord/internal/msgpack"
+	"concord/internal/msgpack/codec"
 	"concord/raft"
-	"concord/wire/internal/codec"
 )
 
 type reader = codec.Reader

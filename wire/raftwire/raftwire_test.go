@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/msgpack"
+	"concord/internal/msgpack/codec"
 	"concord/raft"
-	"concord/wire/internal/codec"
 )
 
 func Example() {

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"concord/internal/msgpack"
+	"concord/internal/msgpack/codec"
 	"concord/swim"
-	"concord/wire/internal/codec"
 )
 
 func appendFew[T any](b []byte, list []T, one func([]byte, *T) []byte) []byte {

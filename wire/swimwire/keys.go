@@ -2,7 +2,7 @@ package swimwire
 
 import (
 	"concord/internal/field"
-	"concord/wire/internal/codec"
+	"concord/internal/msgpack/codec"
 )
 
 // KeyQuery is the payload of an internal query that reads or changes a pool's keys.

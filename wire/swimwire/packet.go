@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"concord/internal/msgpack"
+	"concord/internal/msgpack/codec"
 	"concord/swim"
-	"concord/wire/internal/codec"
 )
 
 type reader = codec.Reader

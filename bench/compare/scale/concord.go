@@ -12,20 +12,20 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
+	"concord/agent/node"
+	"concord/agent/node/blocking"
+	"concord/agent/node/local"
+	"concord/agent/node/runner"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/internal/sleep"
-	"concord/internal/turnstile"
+	"concord/internal/sys/sleep"
+	"concord/internal/sys/turnstile"
 	"concord/internal/version"
-	"concord/node"
-	"concord/node/blocking"
-	"concord/node/local"
-	"concord/node/runner"
 	"concord/swim"
 	"concord/swim/coordinate"
 	"concord/transport"
 	"concord/transport/network"
 	"concord/transport/tcp"
-	"concord/wire"
 )
 
 // concordFleet is client agents of Concord. Each has the node, the event loop and the transport of a real one.

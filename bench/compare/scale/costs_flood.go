@@ -8,14 +8,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/bench/cluster"
 	"concord/catalog"
-	"concord/internal/sleep"
-	"concord/node"
+	"concord/internal/sys/sleep"
 	"concord/transport"
 	"concord/transport/network"
 	"concord/transport/tcp"
-	"concord/wire"
 )
 
 // requestKind is a request of a client agent, and the code of the response whose cost is wanted.

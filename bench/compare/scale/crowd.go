@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"concord/agent/node"
+	"concord/agent/wire"
 	"concord/catalog"
-	"concord/node"
 	"concord/transport"
 	"concord/transport/tcp"
-	"concord/wire"
 )
 
 // Real agents have their own machines. If thousands retry in one process, that lags by seconds. Then all their timeouts

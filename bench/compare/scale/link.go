@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/yamux"
 
-	"concord/daemon/consulagents/rpc/codec"
+	"concord/agent/daemon/consulagents/rpc/codec"
 )
 
 // The first byte of a connection to the server port selects its protocol.

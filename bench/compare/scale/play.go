@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"concord/bench/cluster"
-	"concord/internal/sleep"
-	"concord/internal/turnstile"
+	"concord/internal/sys/sleep"
+	"concord/internal/sys/turnstile"
 )
 
 // play is the agents and watchers of one run.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"concord/agent/node"
 	"concord/bench/cluster"
-	"concord/node"
 	"concord/swim"
 	"concord/transport"
 	"concord/transport/tcp"

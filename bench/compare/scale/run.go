@@ -13,7 +13,7 @@ import (
 
 	"concord/bench/cluster"
 	"concord/internal/descriptors"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 // Options say how a run goes.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/test/testcluster"
 	"concord/bench/cluster"
-	"concord/internal/need"
-	"concord/internal/testcluster"
+	"concord/internal/test/need"
 )
 
 func TestMain(m *testing.M) {

@@ -16,8 +16,8 @@ import (
 func TestTimeInAFunctionIsCumulative(t *testing.T) {
 	t.Parallel()
 	const top = `      flat  flat%   sum%        cum   cum%
-      10ms  0.33%  0.33%      270ms  8.94%  concord/node/runner.(*Runner).loop
-         0     0%  0.33%       20ms  0.66%  concord/node/runner.(*Runner).loop.func1
+      10ms  0.33%  0.33%      270ms  8.94%  concord/agent/node/runner.(*Runner).loop
+         0     0%  0.33%       20ms  0.66%  concord/agent/node/runner.(*Runner).loop.func1
 `
 	require.Equal(t, 270*time.Millisecond, timeIn(top, "runner.(*Runner).loop"))
 	require.Zero(t, timeIn(top, "runner.(*Runner).apply"))

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/mem"
 
-	"concord/daemon/consulagents/pb"
+	"concord/agent/daemon/consulagents/pb"
 )
 
 // watcher follows the instances of one service.

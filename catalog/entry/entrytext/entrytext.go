@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"concord/catalog/entry"
-	"concord/internal/decode"
+	"concord/internal/text/decode"
 )
 
 // JSON reads an entry in JSON. What follows the first value is ignored, since some clients send a zero byte.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/entry"
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 )
 
 // read is JSON with all that the servers do before they keep an entry.

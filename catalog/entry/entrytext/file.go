@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"strings"
 
-	"concord/internal/decode"
-	"concord/internal/hcltext"
+	"concord/internal/text/decode"
+	"concord/internal/text/hcltext"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 
 	"github.com/stretchr/testify/require"
 )

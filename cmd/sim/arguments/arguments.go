@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"concord/internal/escape"
-	"concord/internal/typo"
+	"concord/internal/text/escape"
+	"concord/internal/text/typo"
 )
 
 // Parse reads the arguments of a command that takes flags only. A first argument may name an unknown subcommand. If the

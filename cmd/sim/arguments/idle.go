@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"concord/internal/escape"
+	"concord/internal/text/escape"
 )
 
 // Warn prints a warning to the output of fs, which is standard error by default.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"concord/cmd/sim/arguments"
-	"concord/internal/escape"
+	"concord/internal/text/escape"
 	lin "concord/linearizability"
 	"concord/linearizability/recorded"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/cputime"
+	"concord/internal/sys/cputime"
 	lin "concord/linearizability"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 	lin "concord/linearizability"
 	"concord/linearizability/recorded"
 )

@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/usertext"
+	"concord/internal/text/usertext"
 
 	"concord/cmd/sim/arguments"
 	"concord/cmd/sim/traces"
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 	"concord/sim/explore"
 	"concord/sim/explore/raftworld"
 	"concord/sim/explore/swimworld"

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/sim/pool"
 	"concord/sim/situation"
 

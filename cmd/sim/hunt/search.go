@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"concord/cmd/sim/arguments"
-	"concord/internal/cputime"
+	"concord/internal/sys/cputime"
 )
 
 const progressEvery = 2 * time.Second

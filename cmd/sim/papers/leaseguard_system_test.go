@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 func output(t *testing.T, dir, program string, args ...string) string {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/internal/escape"
+	"concord/internal/text/escape"
 
 	"concord/cmd/sim/arguments"
 	"concord/cmd/sim/traces"

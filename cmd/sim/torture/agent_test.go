@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	"concord/config"
-	"concord/daemon"
+	"concord/agent/config"
+	"concord/agent/daemon"
 	"concord/internal/prng"
 	lin "concord/linearizability"
 )

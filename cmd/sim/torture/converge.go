@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/agentproc"
-	"concord/internal/sleep"
+	"concord/agent/test/agentproc"
+	"concord/internal/sys/sleep"
 )
 
 // convergeTimeout bounds how long the cluster may take to recover once every fault is over.

@@ -17,12 +17,12 @@ import (
 
 	"github.com/google/uuid"
 
+	"concord/agent/wire"
 	"concord/internal/prng"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 	"concord/swim"
 	"concord/transport"
 	"concord/transport/udp"
-	"concord/wire"
 )
 
 // attacker is a stranger in the servers' network. It reaches all their ports and never stops.

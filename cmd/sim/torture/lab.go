@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
+	"concord/agent/test/agentproc"
 	"concord/cmd/sim/torture/netlab"
-	"concord/internal/agentproc"
 	"concord/internal/prng"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 	lin "concord/linearizability"
 )
 

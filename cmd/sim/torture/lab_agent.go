@@ -14,8 +14,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"concord/agent/test/agentproc"
 	"concord/cmd/sim/torture/netlab"
-	"concord/internal/agentproc"
 )
 
 // agent is a server or client agent of a lab. Its clients run on its host, so no fault parts them from it.

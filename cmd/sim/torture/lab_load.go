@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 // writer creates one new key after the other at an agent, ten a second at most.

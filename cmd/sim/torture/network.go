@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 
-	"concord/internal/agentproc"
+	"concord/agent/test/agentproc"
 )
 
 // place is a server's place in the network.

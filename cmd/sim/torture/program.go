@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/agentproc"
+	"concord/agent/test/agentproc"
 )
 
 // ours is the word of -program for this checkout's server.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"concord/internal/prng"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 	lin "concord/linearizability"
 )
 

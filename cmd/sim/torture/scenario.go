@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"concord/internal/typo"
+	"concord/internal/text/typo"
 )
 
 // scenario is one fault of a real network, on a cluster of its own.

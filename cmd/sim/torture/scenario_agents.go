@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"concord/cmd/sim/torture/netlab"
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 func quietWatch(l *lab) {

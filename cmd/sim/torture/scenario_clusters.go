@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/agentproc"
+	"concord/agent/test/agentproc"
 )
 
 func afterRecovery(l *lab) {

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"concord/internal/sleep"
+	"concord/internal/sys/sleep"
 )
 
 const (

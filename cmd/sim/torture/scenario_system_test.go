@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/test/testcluster"
 	"concord/cmd/sim/torture/netlab"
-	"concord/internal/need"
-	"concord/internal/testcluster"
+	"concord/internal/test/need"
 )
 
 func networkRun(t *testing.T, args ...string) options {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"concord/internal/agentproc"
+	"concord/agent/test/agentproc"
 )
 
 // state is what the nemesis has done to a server.

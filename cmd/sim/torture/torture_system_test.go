@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/testcluster"
+	"concord/agent/test/testcluster"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/cmd/node/agenttest"
+	"concord/agent/test/agenttest"
 )
 
 // Recoveries and restores may lose acknowledged writes, which no linearizable history allows. So the clients pause

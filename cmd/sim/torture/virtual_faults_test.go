@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/cmd/node/agenttest"
+	"concord/agent/test/agenttest"
+	"concord/agent/test/memnet"
 	lin "concord/linearizability"
-	"concord/sim/memnet"
 )
 
 // virtualScene is what a fault works with. It notes what to undo, and which agents need not serve meanwhile.

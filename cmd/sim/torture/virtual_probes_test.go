@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"google.golang.org/grpc/metadata"
 
-	"concord/cmd/node/agenttest"
+	"concord/agent/test/agenttest"
 )
 
 const (

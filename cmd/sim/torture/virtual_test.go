@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/cmd/node/agenttest"
+	"concord/agent/test/agenttest"
 	"concord/internal/prng"
 	lin "concord/linearizability"
 )

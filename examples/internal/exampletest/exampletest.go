@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/freeport"
+	"concord/internal/test/freeport"
 	"concord/sim/lab"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/node/clusterid"
+	"concord/agent/node/identity"
 	"concord/internal/tick"
-	"concord/node/clusterid"
-	"concord/node/identity"
 	"concord/sim/explore"
 	"concord/swim"
 )

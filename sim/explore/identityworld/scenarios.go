@@ -3,7 +3,7 @@ package identityworld
 import (
 	"net/netip"
 
-	"concord/node/identity"
+	"concord/agent/node/identity"
 	"concord/sim/explore"
 )
 

@@ -1,4 +1,4 @@
-// Package identityworld lets package explore run the real node/identity for two clusters and one client agent. The old
+// Package identityworld lets package explore run the real agent/node/identity for two clusters and one client agent. The old
 // cluster has the servers a and b, and the other one has n. Raft and gossip are only moves: a server gains or loses its
 // leader, and an agent hears of n, or that the old servers have failed.
 package identityworld
@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"concord/node/clusterid"
-	"concord/node/identity"
+	"concord/agent/node/clusterid"
+	"concord/agent/node/identity"
 	"concord/sim/explore"
 	"concord/swim"
 	"concord/transport"

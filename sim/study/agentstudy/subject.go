@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"concord/node"
+	"concord/agent/node"
 	"concord/raft"
 	"concord/sim"
 	"concord/sim/study"

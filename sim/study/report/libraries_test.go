@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/test/need"
 )
 
 // The plotting library brings megabytes of fonts, which neither an agent nor a user's program should carry.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"concord/internal/checksum"
+	"concord/internal/text/checksum"
 	"concord/raft"
 	"concord/store"
 	"concord/store/files"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 	"concord/raft"
 	"concord/store/files"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"concord/internal/loglimit/quota"
-	"concord/internal/socketerr"
+	"concord/internal/sys/socketerr"
 	"concord/transport"
 	"concord/transport/network"
 )

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"concord/internal/unsent"
+	"concord/internal/sys/unsent"
 	"concord/transport"
 	"concord/transport/network"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/ca"
+	"concord/internal/ca"
 	"concord/transport"
 	"concord/transport/certs"
 )

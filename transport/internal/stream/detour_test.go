@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/freeport"
-	"concord/sim/memnet"
+	"concord/agent/test/memnet"
+	"concord/internal/test/freeport"
 	"concord/transport"
 	"concord/transport/certs"
 	"concord/transport/network"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/cost"
+	"concord/internal/test/cost"
 	"concord/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"time"
 
-	"concord/internal/socketerr"
+	"concord/internal/sys/socketerr"
 	"concord/transport"
 )
 

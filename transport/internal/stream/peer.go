@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"concord/internal/socketerr"
+	"concord/internal/sys/socketerr"
 	"concord/transport"
 )
 

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"concord/internal/socketerr"
+	"concord/internal/sys/socketerr"
 	"concord/transport"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"concord/internal/descriptors"
 	"concord/internal/loglimit/quota"
-	"concord/internal/turnstile"
+	"concord/internal/sys/turnstile"
 	"concord/transport"
 	"concord/transport/network"
 )

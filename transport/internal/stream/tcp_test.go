@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/freeport"
+	"concord/internal/test/freeport"
 	"concord/transport"
 	"concord/transport/network"
 )

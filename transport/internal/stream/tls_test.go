@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	"concord/ca"
-	"concord/internal/cost"
+	"concord/internal/ca"
+	"concord/internal/test/cost"
 	"concord/transport"
 	"concord/transport/certs"
 )

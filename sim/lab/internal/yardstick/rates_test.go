@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/tier"
+	"concord/internal/test/tier"
 	"concord/protocol"
 	"concord/sim/lab"
 )

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"concord/internal/media"
+	"concord/internal/sys/media"
 	"concord/store/files"
 )
 

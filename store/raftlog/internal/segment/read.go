@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"concord/internal/media"
+	"concord/internal/sys/media"
 	"concord/store/files"
 )
 

@@ -1,0 +1,153 @@
+package endpoint
+
+import (
+	"github.com/google/uuid"
+
+	"concord/catalog"
+	"concord/catalog/acl"
+	"concord/catalog/acl/policy"
+)
+
+// policyStub is a policy in a list: without its rules.
+type policyStub struct {
+	ID, Name, Description string
+	Datacenters           []string
+	Hash                  []byte
+	catalog.RaftIndex
+}
+
+func listPolicies(q *request) (any, error) {
+	list, err := q.call.Read(&catalog.PoliciesQuery{})
+	if err != nil {
+		return nil, err
+	}
+	stubs := []policyStub{}
+	for _, p := range list.([]*catalog.Policy) {
+		stubs = append(stubs, policyStub{p.ID, p.Name, p.Description, p.Datacenters, p.Hash, p.RaftIndex})
+	}
+	return stubs, nil
+}
+
+func readPolicy(q *request) (any, error) {
+	if q.Arg == "" {
+		return nil, BadRequest("Missing policy ID")
+	}
+	if err := checkID("policy", q.Arg); err != nil {
+		return nil, q.lookupError(err)
+	}
+	p, err := lookup[catalog.Policy](q, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
+	if err != nil || !q.has("canonical") {
+		return p, err
+	}
+	canonical := *p // other requests share the answer
+	canonical.Rules = p.Compiled.String()
+	return &canonical, nil
+}
+
+func readPolicyByName(q *request) (any, error) {
+	if q.Arg == "" {
+		return nil, BadRequest("Missing policy Name")
+	}
+	return lookup[catalog.Policy](q, &catalog.PoliciesQuery{Name: q.Arg}, "policy")
+}
+
+// policyBody is a policy as clients write it.
+type policyBody struct {
+	catalog.Policy
+	Hash readOnly
+}
+
+func writePolicy(q *request) (any, error) {
+	var body policyBody
+	if err := q.decodeAs("Policy decoding failed", MaxBody, &body); err != nil {
+		return nil, err
+	}
+	p := body.Policy
+	switch {
+	case q.Arg == "" && p.ID != "":
+		return nil, BadRequest("Cannot specify the ID when creating a new policy")
+	case q.Arg != "" && p.ID != "" && p.ID != q.Arg:
+		return nil, BadRequest("Policy ID in URL and payload do not match")
+	}
+	if err := q.authorizeAny(writes(acl.ACL)); err != nil {
+		return nil, err
+	}
+	rules, err := policy.Parse(p.Rules)
+	if err != nil {
+		return nil, &userError{err.Error()}
+	}
+	create := q.Arg == ""
+	if p.ID, p.Compiled = q.Arg, rules; create {
+		p.ID = uuid.NewString()
+	}
+	written, err := writeRecord[catalog.Policy](q, &catalog.WritePolicy{Policy: p, Create: create})
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range policy.Ignored(p.Rules) { // a strict client would refuse another field in the body
+		q.addHeader("X-Concord-Warning", w.Message)
+		q.api.log.Warn("http: a part of an ACL policy has no effect", "policy", p.Name, "warning", w.Message)
+	}
+	return written, nil
+}
+
+func deletePolicy(q *request) (any, error) {
+	if q.Arg == "" {
+		return nil, BadRequest("Missing policy ID")
+	}
+	if err := checkID("policy", q.Arg); err != nil {
+		return nil, err
+	}
+	return q.removeRecord(&catalog.DeletePolicy{ID: q.Arg}, "policy")
+}
+
+// listTemplates are the built-in templates of policies, by name.
+func listTemplates(q *request) (any, error) {
+	if err := q.mayReadTemplates(); err != nil {
+		return nil, err
+	}
+	out := map[string]template{}
+	for _, t := range acl.Templates {
+		out[t.Name] = showTemplate(t)
+	}
+	return out, nil
+}
+
+type template struct{ TemplateName, Schema, Template, Description string }
+
+func showTemplate(t *acl.Template) template { return template{t.Name, t.Schema, t.Text, t.Description} }
+
+func readTemplate(q *request) (any, error) {
+	if q.Arg == "" {
+		return nil, BadRequest("Missing templated policy Name")
+	}
+	if err := q.mayReadTemplates(); err != nil {
+		return nil, err
+	}
+	if t := acl.FindTemplate(q.Arg); t != nil {
+		return showTemplate(t), nil
+	}
+	return nil, BadRequest("Invalid templated policy Name: %s", q.Arg)
+}
+
+// previewTemplate shows the policy that a template stands for.
+func previewTemplate(q *request) (any, error) {
+	if q.Arg == "" {
+		return nil, BadRequest("Missing templated policy Name")
+	}
+	var variables catalog.TemplateVariables
+	if err := q.decodeAs("Failed to decode request body", MaxBody, &variables); err != nil {
+		return nil, err
+	}
+	if err := q.mayReadTemplates(); err != nil {
+		return nil, err
+	}
+	t := acl.FindTemplate(q.Arg)
+	if t == nil {
+		return nil, BadRequest("templated policy %q does not exist", q.Arg)
+	}
+	if err := t.Check(variables.Name); err != nil {
+		return nil, BadRequest("%v", err)
+	}
+	return catalog.SyntheticPolicy(t, variables.Name, nil), nil
+}

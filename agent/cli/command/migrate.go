@@ -1,0 +1,65 @@
+package command
+
+import (
+	"context"
+	"flag"
+	"maps"
+	"slices"
+	"strings"
+
+	"concord/agent/cli/client"
+	"concord/agent/cli/doctor"
+	"concord/agent/cli/migrate"
+)
+
+var migrateVerbs = []verb{{
+	name: "migrate check", usage: "[options] [ADDRESS...]", offline: true,
+	synopsis: "Checks whether a Consul datacenter can be migrated",
+	about: "Asks a running Consul, rehearses the restore of its snapshot in a temporary directory, and changes " +
+		"nothing.\n  It reports what would be lost or would not work, and the pause to expect. Give the HTTP addresses " +
+		"of all\n  servers to check their settings, too. The token is sent to all of them, and must be a management " +
+		"token.\n\n  Exit codes: 0 if you can go on, 2 if there is a problem, 1 if the check could not be made.",
+	example: "migrate check -accept federation", setup: migrateCheck,
+}}
+
+func migrateCheck(fs *flag.FlagSet) func(*call) error {
+	var at client.Options
+	at.Flags(fs)
+	var accepted, agentArgs list
+	fs.Var(&agentArgs, "agent-arg", "Argument of the Consul agent on this host, such as -config-dir=/etc/consul.d, to "+
+		"find settings that Concord reads differently. Give it once for each argument.")
+	fs.Var(&accepted, "accept", "Name of a problem to report as a note only. May be given more than once.")
+	asJSON := fs.Bool("json", false, "Print a list of findings in JSON, each with Name, Severity, What and Remedy.")
+	return func(c *call) error {
+		for _, name := range accepted {
+			if !slices.Contains(migrate.Problems(), name) {
+				return badUsage("-accept %s: the problems are %s", name, strings.Join(migrate.Problems(), ", "))
+			}
+		}
+		at.Network = c.http.Network
+		agents, err := agentsAt(at, c.args)
+		if err != nil {
+			return err
+		}
+		var apis []migrate.API
+		for _, address := range slices.Sorted(maps.Keys(agents)) {
+			apis = append(apis, agents[address].(*client.Client))
+		}
+		found, err := migrate.Check(context.Background(), apis, accepted, agentArgs...)
+		if err != nil {
+			return err
+		}
+		if err := c.findings(found, *asJSON); err != nil {
+			return err
+		}
+		stop := slices.ContainsFunc(found, func(f doctor.Finding) bool { return f.Severity == doctor.Problem })
+		if !*asJSON {
+			c.ui.Output(map[bool]string{false: "\nYou can migrate this datacenter.",
+				true: "\nDo not stop Consul yet. Fix each problem, or accept it with -accept NAME."}[stop])
+		}
+		if stop {
+			return exit(2)
+		}
+		return nil
+	}
+}

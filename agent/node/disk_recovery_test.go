@@ -1,0 +1,8 @@
+package node_test
+
+import (
+	"concord/agent/node"
+	"concord/agent/node/recovery"
+)
+
+func init() { node.ReplaceConfiguration = recovery.Replace }

@@ -1,0 +1,111 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"concord/agent/node/forward"
+	"concord/agent/wire"
+	"concord/catalog/level"
+	"concord/raft"
+)
+
+// rollCallTimeout is how long a server may take to tell its level when an upgrade is finished.
+const rollCallTimeout = 800 * time.Millisecond
+
+// finishUpgrade raises the level of the data to that of the servers. A recorded level is not enough for that, because
+// the server may have been rolled back since. So the leader asks each one now.
+func (l leadership) finishUpgrade(c *call, _ *wire.FinishUpgrade) {
+	if !l.dedup.ready() {
+		l.n.calls.Retry(c)
+		return
+	}
+	servers := l.raft.Status().Config.Servers
+	told, left := make([]*wire.Response, len(servers)), len(servers)
+	for i, v := range servers {
+		note := func(resp *wire.Response) {
+			told[i] = resp
+			if left--; left == 0 {
+				l.endRollCall(c, servers, told)
+			}
+		}
+		switch own := l.n.cfg.Level; {
+		case v.ID == l.n.cfg.Raft.ID:
+			note(nil)
+		case l.levels.Stored() >= own && l.levels.LevelOf(string(v.ID)) <= own: // there is nothing to finish
+			note(nil)
+		default:
+			l.n.askAt(l.addrs[v.ID], &wire.WhoAreYou{}, rollCallTimeout, note)
+		}
+	}
+}
+
+// endRollCall takes the responses of the servers; nil: that one was not asked.
+func (l leadership) endRollCall(c *call, servers []raft.Server, told []*wire.Response) {
+	n, levels := l.n, l.levels
+	sameID := func(a, b raft.Server) bool { return a.ID == b.ID }
+	if !l.leadsIn(l.term) || !slices.EqualFunc(servers, l.raft.Status().Config.Servers, sameID) {
+		n.calls.Retry(c)
+		return
+	}
+	if l.endsExpired(c) {
+		return
+	}
+	for i, resp := range told {
+		if why := l.objection(servers[i].ID, resp); why != "" {
+			n.calls.Respond(c, needsUpgrade("the upgrade cannot be finished: "+why))
+			return
+		}
+	}
+	if levels.Stored() < n.cfg.Level {
+		from := levels.Allowed()
+		if levels.propose(wire.Levels{Allowed: n.cfg.Level, Final: true}) != nil {
+			n.calls.Retry(c)
+			return
+		}
+		n.log(Warn, "server", "finishing the upgrade on an operator's request, which ends the rollback",
+			"from", level.Name(from), "to", level.Name(n.cfg.Level))
+	}
+	levels.finishing = append(levels.finishing, c)
+	levels.confirmFinish()
+}
+
+// objection says why a server's response does not let the upgrade end; "": it does.
+func (l leadership) objection(id raft.ID, resp *wire.Response) string {
+	if resp == nil {
+		return ""
+	}
+	r, name := resp.Reply, l.nameOf(id)
+	if resp.Code != wire.OK || r == nil || len(r.Servers) != 1 || r.Servers[0].ID != string(id) {
+		return "the server " + name + " does not respond, so its release is unknown: start it, or wait until it " +
+			`has failed and run "concord operator raft remove-peer -id=` + string(id) + `", and upgrade all servers first`
+	}
+	if r.Level > l.n.cfg.Level {
+		name = l.n.cfg.Name
+	}
+	if r.Level != l.n.cfg.Level {
+		return "the server " + name + " runs an earlier release: upgrade all servers first"
+	}
+	return ""
+}
+
+// confirmFinish responds to the calls that wait, once the raised level is applied.
+func (l *levels) confirmFinish() {
+	if len(l.finishing) == 0 || l.Committed() < l.s.n.cfg.Level {
+		return
+	}
+	calls := l.finishing
+	l.finishing = nil
+	for _, c := range calls {
+		l.s.n.calls.Respond(c, &wire.Response{Reply: l.s.upgradeStatus()})
+	}
+}
+
+// abandonFinish responds to them when the leader steps down. The next one may still commit the entry.
+func (l *levels) abandonFinish() {
+	calls := l.finishing
+	l.finishing = nil
+	for _, c := range calls {
+		l.s.n.calls.Respond(c, forward.LeadershipLost())
+	}
+}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"hash/crc64"
+	"time"
+
+	"concord/agent/node/clock"
+	"concord/agent/node/forward"
+	"concord/agent/node/machine"
+	"concord/agent/wire"
+)
+
+// dedup keeps a leader from proposing a write again that has a receipt (forward/DESIGN.md). The forwarder does so for writes
+// that have none yet, because they are still running.
+type dedup struct {
+	calls   *forward.Forwarder
+	leadsIn func(term uint64) bool
+	counted func() time.Duration // the present time, by Clock.Counted
+
+	receipts *machine.Receipts
+	term     uint64        // of the last applied entry
+	stamped  time.Duration // when this server made or applied the last stamp, by Clock.Counted
+}
+
+func newDedup(s *server, receipts *machine.Receipts) *dedup {
+	if receipts == nil {
+		receipts = new(machine.Receipts)
+	}
+	counted := func() time.Duration { return s.n.clock.Counted(s.n.now) }
+	return &dedup{calls: s.n.calls, leadsIn: s.leadsIn, counted: counted, receipts: receipts, stamped: counted()}
+}
+
+// ready tells whether this server leads, and has the receipts of all earlier terms.
+func (d *dedup) ready() bool { return d.leadsIn(d.term) }
+
+// applied notes the term of the last applied entry, and whether the receipts have new stamps.
+func (d *dedup) applied(term uint64, stamps bool) {
+	was := d.ready()
+	if d.term = term; stamps && !was {
+		d.stamped = d.counted()
+	}
+	if !was && d.ready() {
+		d.calls.WakeSoon()
+	}
+}
+
+func (d *dedup) sinceStamp() time.Duration { return max(0, d.counted()-d.stamped) }
+
+// lookUp returns the receipt of a write, or a refusal if the write has none and still must not begin. It returns neither
+// for a new write.
+func (d *dedup) lookUp(c *call) (_ *wire.Receipt, refusal *wire.Response) {
+	id := c.Write
+	id.Age = d.calls.Age(c)
+	receipt, covered, err := d.find(id, ownerOf(c))
+	if covered = min(covered+d.sinceStamp(), maxWriteAge); id.Key != nil {
+		covered = machine.KeyRetention
+	}
+	switch {
+	case err != nil:
+		return nil, forward.Unknown(err.Error())
+	case receipt != nil:
+		return receipt, nil
+	case c.Req.Command == nil && c.Req.Procedure == nil:
+		return nil, notSeen()
+	case id.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
+		return nil, &wire.Response{Code: wire.Busy,
+			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"}
+	case id.Age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < id.Age:
+		return nil, final(forward.Unknown("the write is too old to look up"))
+	}
+	return nil, nil
+}
+
+// find is Receipts.Find. The denial of another token says nothing about this one.
+func (d *dedup) find(w wire.Write, owner uint64) (r *wire.Receipt, covered time.Duration, err error) {
+	r, covered, err = d.receipts.Find(&w)
+	if err == nil && r != nil && w.Key != nil && r.Owner != owner && r.Result != nil && r.Result.IsDenial() {
+		r = nil
+	}
+	return r, covered, err
+}
+
+func final(resp *wire.Response) *wire.Response {
+	resp.Final = true
+	return resp
+}
+
+var ownerTable = crc64.MakeTable(crc64.ECMA)
+
+func ownerOf(c *call) uint64 {
+	if c.Req.Token == "" {
+		return 0
+	}
+	return crc64.Checksum([]byte(c.Req.Token), ownerTable)
+}
+
+// stamp adds the ID of a write to its entry.
+func (d *dedup) stamp(e *wire.Entry, c *call) {
+	if !c.Write.HasID() {
+		return
+	}
+	tick := d.sinceStamp()
+	d.stamped += tick
+	e.Stamp(&wire.Stamp{ID: c.Write.ID, Owner: ownerOf(c), Tick: tick, Key: c.Write.Key, Retry: d.calls.Age(c) > 0})
+}

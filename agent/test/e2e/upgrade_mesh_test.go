@@ -1,0 +1,32 @@
+//go:build system && linux
+
+package e2e
+
+import (
+	"slices"
+	"syscall"
+	"testing"
+
+	"concord/agent/test/testcluster"
+)
+
+// TestUpgradeUnderSteadyTraffic upgrades a federation from the last release under the traffic of TestSteadyTraffic, and
+// then changes it. The peers stay old, and so do the built-in proxies that were running.
+func TestUpgradeUnderSteadyTraffic(t *testing.T) {
+	withEachProxy(t, func(t *testing.T, envoy string) {
+		w, now := startMeshWorld(t, envoy, released(t)), testcluster.Program(t)
+		upgrade := func(s *meshSite) []meshEvent {
+			return []meshEvent{
+				{name: "the server of " + s.name + " is upgraded", do: func() {
+					restartAs(now, syscall.SIGQUIT, s.server)
+					w.awaitClusters()
+				}},
+				{name: "the agent of " + s.name + " is upgraded", do: func() {
+					s.client.Binary = now
+					w.restartAgents(func() {}, s)
+				}},
+			}
+		}
+		w.undergo(slices.Concat(upgrade(w.dc2), upgrade(w.dc1), w.gatewayEvents(), w.failoverEvents()))
+	})
+}

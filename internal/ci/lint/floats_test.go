@@ -1,0 +1,25 @@
+package lint
+
+import (
+	"regexp"
+	"testing"
+)
+
+// outsideRuns matches the paths of code that has no effect on a simulated run, or that only judges, sums up or draws
+// runs. Its floating-point numbers may differ between processors in the last bit.
+var outsideRuns = regexp.MustCompile(`^(bench|cmd|agent/internal/telemetry|linearizability|agent/mesh/balance|spec|sim/study/(report|stats))(/|$)`)
+
+// These functions of package math have code of their own for some processors, or products that Go fuses there.
+func TestMathIsPortable(t *testing.T) {
+	t.Parallel()
+	inexact := regexp.MustCompile(`\b(math\.(Exp\w*|Log\w*|Pow|Cbrt|Hypot|Erf\w*|Gamma|Lgamma|(Sin|Cos|Tan|Asin|Acos|Atan)\w*)|` +
+		`(Exp|Norm)Float64|NewZipf)\(`)
+	for _, s := range sources(t) {
+		if s.test || s.dir == "internal/portable" || outsideRuns.MatchString(s.dir) {
+			continue
+		}
+		if found := inexact.FindStringSubmatch(s.text); found != nil {
+			t.Errorf("%s calls %s, so a seed may give another run on another processor: use internal/portable", s.path, found[1])
+		}
+	}
+}
