@@ -65,6 +65,8 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 				}
 			case path.MatchString(name) && exists(folder) && !exists(name) && !strings.HasPrefix(name, inDataDirectory):
 				t.Errorf("%s names %s, which is not there", page, name)
+			case path.MatchString(name) && exists("agent/"+name) && !exists(name) && !exists(filepath.Dir(page)+"/"+name):
+				t.Errorf("%s names %s: write agent/%[2]s", page, name)
 			}
 		}
 	}

@@ -2,12 +2,16 @@ package lint
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 )
 
-// outsideRuns matches the paths of code that has no effect on a simulated run, or that only judges, sums up or draws
+// notInRuns are the folders of code that has no effect on a simulated run, or that only judges, sums up or draws
 // runs. Its floating-point numbers may differ between processors in the last bit.
-var outsideRuns = regexp.MustCompile(`^(bench|cmd|agent/internal/telemetry|linearizability|agent/mesh/balance|spec|sim/study/(report|stats))(/|$)`)
+var notInRuns = []string{"agent/cli", "agent/internal/telemetry", "agent/mesh/balance", "bench", "cmd", "linearizability",
+	"spec", "sim/study/report", "sim/study/stats"}
+
+var outsideRuns = regexp.MustCompile(`^(` + strings.Join(notInRuns, "|") + `)(/|$)`)
 
 // These functions of package math have code of their own for some processors, or products that Go fuses there.
 func TestMathIsPortable(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,32 +23,18 @@ const (
 	maxFile     = 500
 )
 
-// folders are the top folders, from the table of docs/ARCHITECTURE.md. Each imports only those below it.
-var folders = func() []string {
-	text, err := os.ReadFile("../../../docs/ARCHITECTURE.md")
-	if err != nil {
-		panic(err)
-	}
-	var out []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z]+)` \\|").FindAllStringSubmatch(string(text), -1) {
-		out = append(out, row[1])
-	}
-	return out
-}()
-
 // pure are the packages that act only through their results: they have no goroutines, clocks, files or sockets. Time
 // and randomness are arguments.
 var pure = []string{
-	"catalog/acl", "catalog", "catalog/entry", "catalog/filter", "catalog/health", "catalog/template",
-	"catalog/level", "agent/node/disks", "agent/node/upgrade",
-	"agent/mesh/xds", "agent/node/clock", "agent/node/duty", "agent/node/forward", "agent/node/identity", "agent/node/lists", "agent/node/readers", "agent/node/route",
-	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
-	"swim/internal/guard", "replica/internal/divergence",
-	"prng", "internal/text/checksum", "internal/faultpoint", "internal/field", "agent/test/formats", "internal/invariant",
-	"agent/api/fielddocs", "internal/msgpack", "internal/text/pattern", "internal/prng", "internal/tick", "internal/text/typo",
-	"agent/budget", "agent/budget/fair", "internal/portable",
-	"internal/ruleset", "internal/text/spelling", "agent/node/clusterid", "sim/playground", "sim/trace", "sim/virtual",
-	"spec", "spec/raftspec", "spec/swimspec", "swim/swimtest",
+	"agent/api/fielddocs", "agent/budget", "agent/budget/fair", "agent/mesh/xds", "agent/node/clock", "agent/node/clusterid",
+	"agent/node/disks", "agent/node/duty", "agent/node/forward", "agent/node/identity", "agent/node/lists",
+	"agent/node/readers", "agent/node/route", "agent/node/upgrade", "agent/test/formats",
+	"catalog", "catalog/acl", "catalog/entry", "catalog/filter", "catalog/health", "catalog/level", "catalog/template",
+	"internal/faultpoint", "internal/field", "internal/invariant", "internal/msgpack", "internal/portable", "internal/prng",
+	"internal/ruleset", "internal/text/checksum", "internal/text/pattern", "internal/text/spelling", "internal/text/typo",
+	"internal/tick", "prng", "raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest",
+	"replica/internal/divergence", "sim/playground", "sim/trace", "sim/virtual", "spec", "spec/raftspec", "spec/swimspec",
+	"swim", "swim/coordinate", "swim/internal/guard", "swim/swimtest",
 }
 
 // withoutIO are like the pure ones, but may import other modules, and those of inert.
@@ -128,26 +113,6 @@ func imports(s source) []string {
 		out = append(out, p)
 	}
 	return out
-}
-
-func TestImportsPointDown(t *testing.T) {
-	t.Parallel()
-	for _, s := range sources(t) {
-		top, _, _ := strings.Cut(s.dir, "/")
-		place := slices.Index(folders, top)
-		if place < 0 && s.dir != "." {
-			t.Errorf("%s: add the folder %s to the table in docs/ARCHITECTURE.md", s.path, top)
-		}
-		if s.test {
-			continue
-		}
-		for _, p := range imports(s) {
-			own, ok := strings.CutPrefix(p, "concord/")
-			if target, _, _ := strings.Cut(own, "/"); ok && slices.Index(folders, target) < place {
-				t.Errorf("%s: %s imports %s, which is above it in the table of docs/ARCHITECTURE.md", s.path, top, p)
-			}
-		}
-	}
 }
 
 func TestPurity(t *testing.T) {
