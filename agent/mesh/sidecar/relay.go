@@ -113,13 +113,14 @@ type downstream struct {
 	body    *upload
 	own     http.Header // what the proxy adds to the final response; interim ones must not get it
 	whole   bool        // the response was not cut off
+	invited bool        // the client has got 100 Continue
 }
 
 // newDownstream asks for the body at once if the client waits for that, as Envoy does.
 func newDownstream(w http.ResponseWriter, r *http.Request, t *timeouts) *downstream {
 	d := &downstream{ResponseWriter: w, request: r, own: w.Header().Clone(), body: newUpload(w, r, t)}
 	clear(w.Header())
-	if strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
+	if d.invited = strings.EqualFold(r.Header.Get("Expect"), "100-continue"); d.invited {
 		r.Header.Del("Expect")
 		d.WriteHeader(http.StatusContinue)
 	}
@@ -135,7 +136,11 @@ func (d *downstream) respond() {
 }
 
 // end resets the connection of an HTTP/1.0 client whose response was cut off. It would take a close for the proper end.
+// It also ends a read of the body after 100 Continue: Go's HTTP/1 server sends no response while that read waits.
 func (d *downstream) end() {
+	if d.invited && d.request.ProtoMajor == 1 && !d.body.complete.Load() {
+		http.NewResponseController(d.ResponseWriter).SetReadDeadline(time.Now())
+	}
 	if !d.whole && !d.request.ProtoAtLeast(1, 1) {
 		abort(d.request.Context().Value(connKey{}).(net.Conn))
 	}

@@ -13,16 +13,17 @@ import (
 
 // upload is the body of a request. It may still arrive while the response leaves.
 type upload struct {
-	io.ReadCloser
+	from     io.Reader
 	timeouts *timeouts
 	complete atomic.Bool
+	closed   atomic.Bool
 	err      error // Go's server reports a truncated body once, and io.EOF after that
 }
 
 // newUpload replaces the body of a request. Without full duplex, Go's HTTP/1 server would discard the unread part as
 // soon as the response begins.
 func newUpload(w http.ResponseWriter, r *http.Request, t *timeouts) *upload {
-	u := &upload{ReadCloser: r.Body, timeouts: t}
+	u := &upload{from: r.Body, timeouts: t}
 	u.complete.Store(r.ContentLength == 0)
 	if t.sent(r.ContentLength == 0); r.ContentLength != 0 {
 		http.NewResponseController(w).EnableFullDuplex() // both of Go's servers support it
@@ -35,13 +36,23 @@ func (u *upload) Read(p []byte) (n int, _ error) {
 	if u.err != nil {
 		return 0, u.err
 	}
-	if n, u.err = u.ReadCloser.Read(p); u.err != nil && u.err != io.EOF {
+	if u.closed.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	if n, u.err = u.from.Read(p); u.err != nil && u.err != io.EOF {
 		u.timeouts.cancel(fmt.Errorf("%w: %w", errBadBody, u.err))
 		return n, u.err
 	}
 	u.complete.Store(u.err == io.EOF)
 	u.timeouts.sent(u.err == io.EOF)
 	return n, u.err
+}
+
+// Close leaves the client's body to the server, which closes it after the response has left. Closing it here would wait
+// for the rest of the body, and so hold back an early response.
+func (u *upload) Close() error {
+	u.closed.Store(true)
+	return nil
 }
 
 // replayed is how much of a body the proxy keeps to send it again.
