@@ -250,50 +250,50 @@ var answers = numbered("answer", []answerKind{
 	1:  listOf[Node](1),
 	2:  valueOf(describeTags, func(tags map[string][]string) int { return len(tags) }),
 	3:  listOf[ServiceNode](1),
-	4:  valueOf(field.Optional, (*NodeServices).weight),
+	4:  valueOf(describeOptional, (*NodeServices).weight),
 	5:  listOf[HealthCheck](1),
 	6:  listOf[CheckServiceNode](3),
-	7:  valueOf(field.Optional, alone[*DirEntry]),
+	7:  valueOf(describeOptional, alone[*DirEntry]),
 	8:  listOf[DirEntry](1),
-	9:  valueOf((*field.Coder).Strings, func(names []string) int { return len(names) }),
-	10: valueOf(field.Optional, alone[*AutopilotConfig]),
-	11: valueOf(field.Ref, alone[*SnapshotPage]),
-	12: valueOf(field.Ref, alone[*TxnAnswer]),
+	9:  valueOf(describeNames, func(names []string) int { return len(names) }),
+	10: valueOf(describeOptional, alone[*AutopilotConfig]),
+	11: valueOf(describeRef, alone[*SnapshotPage]),
+	12: valueOf(describeRef, alone[*TxnAnswer]),
 	13: listOf[Coordinate](1),
 	14: listOf[Session](1),
 	15: listOf[LockDelay](1),
 	16: listOf[PreparedQuery](1),
 	17: listOf[KeyTTL](1),
-	20: valueOf(func(c *field.Coder, list *[]*NodeOverview) { field.List(c, list, field.Ref) }, overviewWeight),
-	21: valueOf(field.Ref, alone[*Usage]),
-	22: valueOf(field.Optional, alone[*Rights]),
+	20: valueOf(describeList, overviewWeight),
+	21: valueOf(describeRef, alone[*Usage]),
+	22: valueOf(describeOptional, alone[*Rights]),
 	23: listOf[Token](1),
 	24: listOf[Policy](1),
 	25: listOf[Role](1),
-	26: valueOf(field.Ref, (*ACLChanges).weight),
+	26: valueOf(describeRef, (*ACLChanges).weight),
 	27: listOf[AuthMethod](1),
 	28: listOf[BindingRule](1),
-	29: valueOf(field.Optional, alone[*Authority]),
-	30: valueOf(field.Optional, alone[*AuthorityConfig]),
+	29: valueOf(describeOptional, alone[*Authority]),
+	30: valueOf(describeOptional, alone[*AuthorityConfig]),
 	31: listOf[Root](1),
 
-	kindChanges: valueOf(field.Ref, (*Changes).weight),
+	kindChanges: valueOf(describeRef, (*Changes).weight),
 	33:          listOf[ConfigEntry](4),
-	34:          valueOf(field.Ref, (*ConfigChanges).weight),
+	34:          valueOf(describeRef, (*ConfigChanges).weight),
 	35:          listOf[Intention](2),
-	36:          valueOf(field.Ref, (*CompiledChain).weight),
+	36:          valueOf(describeRef, (*CompiledChain).weight),
 	37:          listOf[GatewayService](1),
 	38:          listOf[Peering](4),
 	39:          listOf[Exported](1),
 	40:          listOf[Imported](1),
 	41:          listOf[Trust](1),
-	42:          valueOf(field.Ref, alone[*HistoryConfig]),
-	43:          valueOf(field.Ref, alone[*HistoryStatus]),
-	44:          valueOf(field.Ref, (*HistoryPage).weight),
-	45:          valueOf(field.Ref, (*PastKeys).weight),
-	46:          valueOf(field.Ref, (*Reverted).weight),
-	47:          valueOf(field.Ref, alone[*Purged]),
-	48:          valueOf(field.Ref, (*Undone).weight),
+	42:          valueOf(describeRef, alone[*HistoryConfig]),
+	43:          valueOf(describeRef, alone[*HistoryStatus]),
+	44:          valueOf(describeRef, (*HistoryPage).weight),
+	45:          valueOf(describeRef, (*PastKeys).weight),
+	46:          valueOf(describeRef, (*Reverted).weight),
+	47:          valueOf(describeRef, alone[*Purged]),
+	48:          valueOf(describeRef, (*Undone).weight),
 }, func(k answerKind) reflect.Type { return k.is })
 
 // kindChanges is the answer that contains another one, which is one of innerAnswers.
@@ -410,40 +410,6 @@ func describe[T field.Record](c *field.Coder, all *kinds[T], v *T) {
 func typeOf[T any](v T) reflect.Type { return reflect.TypeOf(v) }
 
 func empty[T any](kind T) T { return reflect.New(reflect.TypeOf(kind).Elem()).Interface().(T) }
-
-// answerKind is a type that the value of an answer may have.
-type answerKind struct {
-	is     reflect.Type
-	fields func(*field.Coder, *any)
-	weight func(any) int
-}
-
-func valueOf[T any](fields func(*field.Coder, *T), weight func(T) int) answerKind {
-	return answerKind{
-		is: reflect.TypeFor[T](),
-		fields: func(c *field.Coder, v *any) {
-			value, _ := (*v).(T)
-			if fields(c, &value); c.Reading() { // an answer that is written may be shared
-				*v = value
-			}
-		},
-		weight: func(v any) int { return 1 + weight(v.(T)) },
-	}
-}
-
-func listOf[T any, P interface {
-	*T
-	field.Record
-}](each int) answerKind {
-	return valueOf(func(c *field.Coder, list *[]*T) { field.List(c, list, field.Ref[T, P]) },
-		func(list []*T) int { return each * len(list) })
-}
-
-func alone[T any](T) int { return 0 }
-
-func describeTags(c *field.Coder, tags *map[string][]string) {
-	field.Map(c, tags, (*field.Coder).Strings)
-}
 
 // Commands returns an empty command of each kind.
 func Commands() []Command { return commands.all() }
