@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -51,13 +52,9 @@ func (readOnly) UnmarshalJSON([]byte) error { return nil }
 
 // typeNames replace the names of our types in errors by those of Consul, which users find in its documentation.
 var typeNames = strings.NewReplacer(
-	"[]*endpoint.txnOp", "api.TxnOps", "field .KV.", "field KVTxnOp.KV.",
-	"field .Service.Service.NodeService.", "field AgentService.Service.Service.",
-	"endpoint.coordinateUpdate", "structs.CoordinateUpdateRequest", "field .Coord.", "field Coordinate.Coord.",
-	".Register.", ".", ".caConfiguration.", ".Alias.",
+	"[]*endpoint.txnOp", "api.TxnOps", "endpoint.coordinateUpdate", "structs.CoordinateUpdateRequest",
 	"endpoint.session", "struct { LockDelay interface {}; *structs.Alias }", "field session.", "field .Alias.",
-	"tokenBody.Token.Grants.", ".Alias.", "tokenBody.Token.", ".Alias.", "roleBody.Role.Grants.", ".Alias.",
-	"roleBody.Role.", ".Alias.", "policyBody.Policy.", ".Alias.", "intentionBody.intention.", "intention.",
+	"intentionBody.", "intention.",
 	"endpoint.intentionBody", "structs.Intention", "endpoint.roleBody", "structs.Role",
 	"catalog.Link", "structs.ACLTokenPolicyLink",
 	"endpoint.policyBody", "struct { Hash string; *structs.Alias }", "field TemplateVariables.", "field "+
@@ -70,6 +67,9 @@ var typeNames = strings.NewReplacer(
 
 // inConsulsWords names the types in an error of encoding/json as Consul does.
 func inConsulsWords(err error) error {
+	if corrupt, ok := errors.AsType[base64.CorruptInputError](err); ok {
+		return corrupt
+	}
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) {
 		return errors.New(typeNames.Replace(err.Error()))
