@@ -64,7 +64,8 @@ func newIssuer(t *testing.T, keys ...signer) *issuer {
 		defer i.mu.Unlock()
 		i.fetched++
 		// RFC 7517, section 5: ignore keys of kinds that you do not know.
-		set := []any{map[string]string{"kty": "AKP", "alg": "ML-DSA-65", "pub": "AAAA"},
+		set := []any{map[string]string{"kty": "AKP", "alg": "SLH-DSA-SHA2-128s", "pub": "AAAA"},
+			map[string]string{"kty": "AKP", "alg": "ML-DSA-44", "pub": base64.RawURLEncoding.EncodeToString(make([]byte, 1312))},
 			map[string]string{"kty": "EC", "crv": "secp256k1", "x": "AAAA", "y": "AAAA"},
 			map[string]string{"kty": "OKP", "crv": "Ed448", "x": "AAAA"}}
 		for _, k := range i.keys {

@@ -112,10 +112,10 @@ func FuzzTags(f *testing.F) {
 	})
 }
 
-// memberlist takes the versions of a member for six bytes.
-func TestMalformedListIsScreened(t *testing.T) {
+// memberlist takes the versions of a member for six bytes, and must survive fewer.
+func TestAScreenedListArrivesWhole(t *testing.T) {
 	t.Parallel()
-	for versions, want := range map[string]error{"\x01\x05\x02\x02\x05\x04": nil, "\x01": errMalformed} {
+	for _, versions := range []string{"\x01\x05\x02\x02\x05\x04", "\x01\x05\x02\x02\x05", "\x01"} {
 		const pushPull = 6
 		message := slices.Concat([]byte{pushPull}, pack(map[string]int{"Nodes": 1}, &codec.MsgpackHandle{}),
 			pack(map[string]string{"Name": "a", "Vsn": versions}, &codec.MsgpackHandle{}))
@@ -123,9 +123,21 @@ func TestMalformedListIsScreened(t *testing.T) {
 		defer near.Close()
 		go far.Write(message)
 		c, err := lonely().pool.screen(near)
-		if require.ErrorIs(t, err, want); err == nil {
-			again, _ := io.ReadAll(c)
-			require.Equal(t, message, again)
-		}
+		require.NoError(t, err)
+		again, _ := io.ReadAll(c)
+		require.Equal(t, message, again)
 	}
+}
+
+// panicking is a stream that makes its reader panic.
+type panicking struct{ net.Conn }
+
+func (panicking) Read([]byte) (int, error) { panic("index out of range") }
+
+func TestAListThatMakesMemberlistPanicIsScreened(t *testing.T) {
+	t.Parallel()
+	near, _ := net.Pipe()
+	defer near.Close()
+	_, err := lonely().pool.screen(panicking{near})
+	require.ErrorIs(t, err, errMalformed)
 }

@@ -75,8 +75,8 @@ func (p *Pool) scout(addr netip.AddrPort) report {
 // screenTimeout is how long a stream may take to arrive, and then to take its response.
 const screenTimeout = 5 * time.Second
 
-// screen lets a scout read a stream first, and returns it as it came. If gossip needs no key, a stranger could
-// otherwise send a list of members that ends the process: memberlist reads it on a goroutine of its own.
+// screen lets a scout read a stream first, and returns it as it came. If gossip needs no key, strangers can send
+// lists of members. memberlist reads them on a goroutine of its own, where a panic would end the process.
 func (p *Pool) screen(c net.Conn) (net.Conn, error) {
 	var read bytes.Buffer
 	c.SetDeadline(time.Now().Add(screenTimeout))
@@ -106,7 +106,7 @@ func (p *Pool) send(s *scout, addr netip.AddrPort) (r report) {
 	s.ctx, cancel = context.WithTimeout(p.ctx, scoutTime)
 	defer cancel()
 	defer func() {
-		if bad := recover(); bad != nil { // memberlist trusts the length of a list in the answer
+		if bad := recover(); bad != nil {
 			r = report{err: fmt.Errorf("%w: %v", errMalformed, bad), spoke: true}
 		}
 	}()
