@@ -105,7 +105,9 @@ func (c *call) upgradeSummary(u *endpoint.Upgrade) [][]string {
 	case endpoint.PhaseUnknown:
 		rollback, next = "unknown", "the servers have not formed a cluster yet: run '"+version.Program()+" doctor'"
 	case endpoint.PhaseUpgrading:
-		if next = "upgrade " + agentNames(u.Behind()) + " to " + u.Target; u.RollbackTo != "" {
+		if next = "upgrade " + agentNames(u.Behind()) + " to " + u.Target; finishesByItself(u) {
+			rollback += ", until a server of " + u.Target + " leads"
+		} else if u.RollbackTo != "" {
 			next += ", and then run " + finish
 		}
 	case endpoint.PhaseReady:
@@ -124,6 +126,13 @@ func (c *call) upgradeSummary(u *endpoint.Upgrade) [][]string {
 	}
 	return [][]string{{"Datacenter:", u.Datacenter}, {"Data format:", cmp.Or(u.Format, "unknown")},
 		{"Rollback:", rollback}, {"Next step:", next}}
+}
+
+// finishesByItself tells whether the servers run the required release or a later one, on data of an earlier format. The
+// first leader of a later release raises that format.
+func finishesByItself(u *endpoint.Upgrade) bool {
+	required := level.Name(level.Required)
+	return level.Before(u.RollbackTo, required) && level.Before(required, u.Target) && len(olderThan(required, u.Servers)) == 0
 }
 
 // olderThan returns the agents that run an earlier release of Concord than the named one.

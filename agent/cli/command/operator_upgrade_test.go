@@ -26,3 +26,12 @@ s     server  unknown  unknown
 	_, out, _ = run(t, a, "", "operator", "upgrade", "finish")
 	require.Contains(t, out, "c, c and 5 more.")
 }
+
+func TestTheStatusSaysWhenALeaderEndsTheRollback(t *testing.T) {
+	t.Parallel()
+	a := &agent{answers: map[string]string{"GET " + upgradePath: `{"Phase":"upgrading","Format":"concord.5",
+		"RollbackTo":"concord.5","Target":"concord.8","Servers":[{"Name":"a","Release":"concord.8","Version":"1.22.0+concord.8"},
+		{"Name":"b","Release":"concord.7","Version":"1.22.0+concord.7"}]}`}}
+	_, out, _ := run(t, a, "", "operator", "upgrade", "status")
+	require.Regexp(t, `concord.6, until a server of concord.8 leads\nNext step: +upgrade b to concord.8\n`, out)
+}
