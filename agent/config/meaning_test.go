@@ -158,10 +158,18 @@ func TestAConfigurationLoadsInAnyEncodingThatAnEditorChose(t *testing.T) {
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().String(text)
 	require.NoError(t, err)
 	for content, warns := range map[string]bool{"\ufeff" + text: false, "\xff\xfe" + wide: false, wide: true,
+		"\xff\xfe\xff\xfe" + wide: false, "\xff\xfe" + wide + "\n": false, wide + "\n": true,
 		text + "\x00": true, "{\"node_meta\": {\"city\": \"Köln\"}} // M\xfcller": true} {
 		rt, warnings, err := Load([]string{"-config-file", file(t, "host.hcl", anyHost), "-config-file", file(t, "c.hcl", content)})
 		require.NoError(t, err, "%q", content)
 		require.Equal(t, "Köln", rt.Agent.Node.Meta["city"])
 		require.Equal(t, warns, strings.Contains(fmt.Sprint(warnings), "save the file as UTF-8"), "%q", content)
 	}
+}
+
+func TestAnEncodingHidesNoSyntaxError(t *testing.T) {
+	t.Parallel()
+	_, _, err := Load([]string{"-config-file", file(t, "c.json", "{\"node_name\": \"K\xf6ln\",\n\"server\" true}")})
+	require.ErrorContains(t, err, "line 1: this is not text in UTF-8")
+	require.ErrorContains(t, err, "line 2")
 }

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,9 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/text/usertext"
-
 	"concord/catalog/entry/entrytext"
+	"concord/internal/text/usertext"
 )
 
 // source is one file, or the flags.
@@ -70,13 +68,13 @@ func find(values map[string]any, path string) any {
 }
 
 // decodeFile returns the text of a configuration file. Another encoding is only worth a warning, because the agent of a
-// host must start again. That includes UTF-16 without a mark, and zeros behind the text.
+// host must start again. That includes UTF-16 without a mark, a second mark, and stray bytes behind the text.
 func decodeFile(file []byte) (_ string, doubt error) {
 	text, doubt := usertext.Decode(file)
 	if doubt != nil && len(file) > 1 && file[0] != 0 && file[1] == 0 {
 		text, _ = usertext.Decode(append([]byte("\xff\xfe"), file...))
 	}
-	return strings.TrimRight(string(text), "\x00"), doubt
+	return strings.TrimRight(strings.TrimLeft(string(text), "\ufeff"), "\x00\ufffd"), doubt
 }
 
 // parse reads a file's text. format is "json" or "hcl"; if it is empty, the file's name decides.
@@ -106,7 +104,7 @@ func parse(name string, text []byte, format string) (source, error) {
 		spelled, err = parseSpelled(s.text)
 	}
 	if err != nil {
-		return source{}, fmt.Errorf("failed to parse %s: %w", name, cmp.Or(s.doubt, err))
+		return source{}, fmt.Errorf("failed to parse %s: %w", name, errors.Join(s.doubt, err))
 	}
 	s.setValues(values, spelled)
 	return s, nil
