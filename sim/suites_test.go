@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/test/tier"
 )
 
 // turnOn has the setting that turns a suite on, unless that is "true", and what else the suite needs to have an effect.
@@ -61,7 +63,7 @@ func requireWarnedIfIgnored(t *testing.T, key, setting, others string) {
 func TestAKeyBesideASuiteCausesAWarningExactlyIfItIsIgnored(t *testing.T) {
 	long(t)
 	t.Parallel()
-	for _, first := range suites {
+	for _, first := range suites[len(suites)-tier.Sample(3, len(suites)):] {
 		if first == defaultSuite {
 			continue
 		}
