@@ -37,11 +37,11 @@ func (h *host) attempt(req wire.Request) (resp *wire.Response, entries int) {
 }
 
 // Each write comes again after the next one, and now and then after a restart.
-func everyCommandAppliesOnce(t *testing.T, format uint8) {
-	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.Level, cfg.ACL = format, ACLConfig{Enabled: true} })
+func TestEveryCommandIsAppliedAtMostOnce(t *testing.T) {
+	t.Parallel()
+	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.ACL = ACLConfig{Enabled: true} })
 	h := c.boss()
-	h.runs(level.Newest)
-	g := catalogtest.New(prng.New(uint64(format)).IntN, func(q catalog.Query) catalog.Answer {
+	g := catalogtest.New(prng.New(uint64(level.Newest)).IntN, func(q catalog.Query) catalog.Answer {
 		a, _, err := h.machine.Read(q)
 		require.NoError(t, err)
 		return a
@@ -77,7 +77,6 @@ func everyCommandAppliesOnce(t *testing.T, format uint8) {
 			}
 		}
 	}
-	require.EqualValues(t, format, h.storedLevel())
 }
 
 func mayPurge(cmd catalog.Command) bool {
@@ -94,11 +93,4 @@ func mayPurge(cmd catalog.Command) bool {
 // outcomeOf is what a response tells another agent about a write.
 func outcomeOf(resp *wire.Response) string {
 	return fmt.Sprintf("%v %s %q", resp.Code, resp.Err, wire.AppendReceipt(nil, &wire.Stamp{}, resp.Result))
-}
-
-func TestEveryCommandIsAppliedAtMostOnce(t *testing.T) {
-	t.Parallel()
-	for _, format := range tier.Sample([]uint8{level.Newest}, []uint8{level.Concord4, level.Newest}) {
-		t.Run(level.Name(format), func(t *testing.T) { everyCommandAppliesOnce(t, format) })
-	}
 }

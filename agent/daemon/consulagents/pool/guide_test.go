@@ -29,9 +29,9 @@ func TestGuideLosesNoWrite(t *testing.T) {
 			old := e.startConsulServers(n)
 			client := e.startClients(old[0], 1)[0]
 			w := startWriters(t, client, old[0])
-			w.awaitMore(e)
-
 			e.awaitVoters(old)
+			w.awaitMore(e) // Consul takes no snapshot while a change of the voters is its last entry
+
 			out, code := client.Run("migrate", "check", old[0].HTTPAddr())
 			require.Zero(t, code, out)
 
