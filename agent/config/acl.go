@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"concord/internal/text/usertext"
-
 	"concord/agent/daemon"
 	"concord/agent/node"
+	"concord/internal/text/usertext"
 	"concord/internal/version"
 )
 

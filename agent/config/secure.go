@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/text/usertext"
-
 	"concord/agent/daemon"
 	"concord/agent/daemon/admission"
 	"concord/agent/daemon/discover"
+	"concord/internal/text/usertext"
 )
 
 func (b *builder) secureKeys() []key {

@@ -11,13 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"concord/internal/text/usertext"
-
 	"concord/agent/node"
 	"concord/agent/node/local"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/sys/durable"
+	"concord/internal/text/usertext"
 )
 
 // Tokens are the secrets of the ACL tokens that this agent has itself (acl.tokens).

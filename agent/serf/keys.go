@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"concord/internal/text/usertext"
-
 	"concord/agent/serf/ipc"
 	"concord/agent/serf/logs"
 	"concord/gossip"
+	"concord/internal/text/usertext"
 )
 
 // keyring are the keys to begin with, nil if the pool is not encrypted.

@@ -15,7 +15,6 @@ import (
 	"strings"
 
 	"concord/internal/text/usertext"
-
 	"concord/swim"
 	"concord/transport"
 	"concord/transport/udp"

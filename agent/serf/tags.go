@@ -9,9 +9,8 @@ import (
 	"os"
 	"time"
 
-	"concord/internal/text/usertext"
-
 	"concord/gossip"
+	"concord/internal/text/usertext"
 	"concord/swim"
 )
 

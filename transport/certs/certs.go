@@ -20,9 +20,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"concord/internal/text/usertext"
-
 	"concord/internal/ca"
+	"concord/internal/text/usertext"
 )
 
 // These errors report settings that cannot work. They have Consul's text where Consul has such an error.

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"concord/internal/text/usertext"
-
 	"concord/transport/network"
 )
 

@@ -7,9 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"concord/internal/text/usertext"
-
 	"concord/catalog/entry/entrytext"
+	"concord/internal/text/usertext"
 )
 
 // content is an argument, or the text of a file (@FILE) or of standard input (-). With usertext.ErrEncoding, it

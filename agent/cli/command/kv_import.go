@@ -19,9 +19,8 @@ import (
 
 	"golang.org/x/term"
 
-	"concord/internal/text/usertext"
-
 	"concord/catalog/entry/entrytext"
+	"concord/internal/text/usertext"
 )
 
 // importEntry is an entry of a file that has been checked.

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"concord/internal/text/usertext"
-
 	"concord/transport/network"
 )
 

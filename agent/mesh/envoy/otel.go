@@ -64,6 +64,7 @@ func (b *builder) logToCollector(x *extension) error {
 	if err := errors.Join(wrongBody, wrongAttributes); err != nil && b.strict {
 		return err
 	}
+	//lint:ignore SA1019 older Envoys do not know the fields that replace CommonConfig
 	log := &otellog.OpenTelemetryAccessLogConfig{CommonConfig: common, Attributes: pairs(attributes.(map[string]any)),
 		ResourceAttributes: pairs(c.ResourceAttributes)}
 	if body != nil {

@@ -88,6 +88,7 @@ func (b *builder) runWasm(x *extension) error {
 		for name := range r.AllowedCapabilities {
 			allowed[name] = &wasm.SanitizationConfig{}
 		}
+		//lint:ignore SA1019 older Envoys read the restriction only here
 		c.CapabilityRestrictionConfig = &wasm.CapabilityRestrictionConfig{AllowedCapabilities: allowed}
 	}
 	if from := &vm.Code.Remote; from.HTTPURI.URI != "" {

@@ -52,6 +52,7 @@ func (k *Keeper) refuseConsul(conn net.Conn) {
 	defer conn.Close()
 	defer time.AfterFunc(time.Second, func() { conn.Close() }).Stop() // it may keep the connection open
 	k.log.Warn("peering: refused a Consul server, because "+unsupported, "from", conn.RemoteAddr().String())
+	//lint:ignore SA1019 net/http cannot serve a single connection
 	(&http2.Server{MaxConcurrentStreams: 4, MaxReadFrameSize: maxHello}).ServeConn(conn, &http2.ServeConnOpts{
 		BaseConfig: &http.Server{MaxHeaderBytes: maxHello, ErrorLog: quiet},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -14,11 +14,10 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/text/usertext"
-
 	"concord/agent/node/runner"
 	"concord/catalog/entry/entrytext"
 	"concord/internal/sys/durable"
+	"concord/internal/text/usertext"
 	"concord/raft"
 )
 

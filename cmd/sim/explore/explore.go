@@ -15,11 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/text/usertext"
-
 	"concord/cmd/sim/arguments"
 	"concord/cmd/sim/traces"
 	"concord/internal/text/typo"
+	"concord/internal/text/usertext"
 	"concord/sim/explore"
 	"concord/sim/explore/raftworld"
 	"concord/sim/explore/swimworld"

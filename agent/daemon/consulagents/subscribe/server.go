@@ -82,7 +82,7 @@ func New(agent Agent, relay *endpoint.Relay, budgets *admission.ConsulAgents, re
 	s.grpc = grpc.NewServer(grpc.UnknownServiceHandler(s.handle), grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxConcurrentStreams(streamsOfConn), grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders),
 		grpc.ConnectionTimeout(setupTime), grpc.WaitForHandlers(true), grpc.InTapHandle(opened),
-		grpc.ReadBufferSize(0), grpc.SharedWriteBuffer(true), // most connections are idle
+		grpc.ReadBufferSize(0), // most connections are idle
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingPause, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: silence}))
 	go s.grpc.Serve(&s.listener) // it only fails after Close

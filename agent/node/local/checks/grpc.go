@@ -79,6 +79,7 @@ func (p *pingProbe) run(ctx context.Context) (status, output string) {
 		return catalog.HealthCritical, fmt.Sprintf("Failed to dial to %s: %v", p.addr, err)
 	}
 	defer func() { _ = conn.Close() }()
+	//lint:ignore SA1019 net/http cannot send a ping
 	client, err := (&http2.Transport{AllowHTTP: true}).NewClientConn(conn)
 	if err == nil {
 		err = client.Ping(ctx)
