@@ -44,8 +44,8 @@ var (
 		DecodeRequest, wholeRequest}
 	response = format[Response]{genResponse, func(p []byte, s Response) []byte { return AppendResponse(p, &s) },
 		DecodeResponse, wholeResponse}
-	keyQuery = format[swimwire.KeyQuery]{drawn[swimwire.KeyQuery](), func(p []byte, q swimwire.KeyQuery) []byte { return swimwire.AppendKeyQuery(p, &q) }, swimwire.DecodeKeyQuery, nil}
-	keyReply = format[swimwire.KeyReply]{drawn[swimwire.KeyReply](), func(p []byte, a swimwire.KeyReply) []byte { return swimwire.AppendKeyReply(p, &a) }, swimwire.DecodeKeyReply, nil}
+	keyQuery = format[swimwire.KeyQuery]{rapid.Make[swimwire.KeyQuery](), func(p []byte, q swimwire.KeyQuery) []byte { return swimwire.AppendKeyQuery(p, &q) }, swimwire.DecodeKeyQuery, nil}
+	keyReply = format[swimwire.KeyReply]{rapid.Make[swimwire.KeyReply](), func(p []byte, a swimwire.KeyReply) []byte { return swimwire.AppendKeyReply(p, &a) }, swimwire.DecodeKeyReply, nil}
 	keyringQ = format[KeyringRequest]{drawn[KeyringRequest](), func(p []byte, q KeyringRequest) []byte { return AppendKeyringRequest(p, &q) }, DecodeKeyringRequest, nil}
 	keyringA = format[KeyringAnswer]{drawn[KeyringAnswer](), func(p []byte, a KeyringAnswer) []byte { return AppendKeyringAnswer(p, &a) }, DecodeKeyringAnswer, nil}
 )

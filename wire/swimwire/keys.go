@@ -26,29 +26,41 @@ type KeyReply struct {
 	Keys [][]byte
 }
 
-func (q *KeyQuery) Fields(c *field.Coder) {
+// keyQuery and keyReply keep the method Fields out of the API, because its argument is internal.
+type (
+	keyQuery KeyQuery
+	keyReply KeyReply
+)
+
+func (q *keyQuery) Fields(c *field.Coder) {
 	c.Bool(&q.Rehearse)
 	c.Bytes(&q.Secret)
 	c.Bytes(&q.Sum)
 }
 
 // AppendKeyQuery appends an encoded query to dst.
-func AppendKeyQuery(dst []byte, q *KeyQuery) []byte { return appendMessage(dst, q) }
+func AppendKeyQuery(dst []byte, q *KeyQuery) []byte { return appendMessage(dst, (*keyQuery)(q)) }
 
 // DecodeKeyQuery decodes what AppendKeyQuery wrote. The query aliases data.
-func DecodeKeyQuery(data []byte) (KeyQuery, error) { return decodeMessage[KeyQuery](data) }
+func DecodeKeyQuery(data []byte) (KeyQuery, error) {
+	q, err := decodeMessage[keyQuery](data)
+	return KeyQuery(q), err
+}
 
-func (a *KeyReply) Fields(c *field.Coder) {
+func (a *keyReply) Fields(c *field.Coder) {
 	c.Bool(&a.OK)
 	c.String(&a.Message)
 	field.List(c, &a.Keys, (*field.Coder).Bytes)
 }
 
 // AppendKeyReply appends an encoded answer to dst.
-func AppendKeyReply(dst []byte, a *KeyReply) []byte { return appendMessage(dst, a) }
+func AppendKeyReply(dst []byte, a *KeyReply) []byte { return appendMessage(dst, (*keyReply)(a)) }
 
 // DecodeKeyReply decodes what AppendKeyReply wrote. The answer aliases data.
-func DecodeKeyReply(data []byte) (KeyReply, error) { return decodeMessage[KeyReply](data) }
+func DecodeKeyReply(data []byte) (KeyReply, error) {
+	a, err := decodeMessage[keyReply](data)
+	return KeyReply(a), err
+}
 
 // These messages are rare, so each gets a new coder.
 func appendMessage(dst []byte, v field.Record) []byte {
