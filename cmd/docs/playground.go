@@ -78,7 +78,7 @@ func compile(root string) ([]byte, error) {
 		return nil, err
 	}
 	var packed bytes.Buffer
-	z := gzip.NewWriter(&packed)
+	z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
 	_, err = z.Write(wasm)
 	err = errors.Join(err, z.Close())
 	return packed.Bytes(), err
