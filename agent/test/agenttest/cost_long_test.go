@@ -81,15 +81,17 @@ func (s *largeState) longRoutes() (all []longCall) {
 
 // longCommonParts lengthens what all routes have.
 func longCommonParts() (all []longCall) {
+	oneOfMany := strings.Repeat("a", longHeader/450) // a request may have 500 headers
 	for _, r := range []string{"GET /v1/health/service/web", "PUT /v1/kv/own/key", "GET /v1/query/query0/execute"} {
 		for _, name := range strings.Fields("dc max_stale index wait hash token near trace ns partition unknown") {
 			all = append(all, longCall{request: r + "?" + name + "=«1»"}, longCall{request: r + "?«" + name + "=#&»"})
 		}
 		all = append(all, longCall{request: r + "?«a»"}, longCall{request: r + "?«cas#&»"},
-			longCall{request: r, header: "«X-#: a\n»"})
+			longCall{request: r, header: "«X-#: " + oneOfMany + "\n»"})
 		for _, name := range strings.Fields(`Accept Accept-Encoding Authorization Cache-Control Connection Cookie
 			Idempotency-Key Origin Traceparent User-Agent X-Consul-Namespace X-Consul-Token X-Forwarded-For`) {
-			for _, header := range []string{name + ": «a»", name + `: "a"«;a=#»`, name + ": «a#,»", "«" + name + ": a#\n»"} {
+			for _, header := range []string{name + ": «a»", name + `: "a"«;a=#»`, name + ": «a#,»",
+				"«" + name + ": " + oneOfMany + "#\n»"} {
 				all = append(all, longCall{request: r, header: header})
 			}
 		}
