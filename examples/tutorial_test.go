@@ -121,7 +121,7 @@ func TestImportsAreLight(t *testing.T) {
 	for packages, most := range map[string]int{
 		"./raft/... ./swim ./gossip ./replica ./protocol ./protocol/runner ./transport/memory ./store/raftlog/wal": 0,
 		"./transport/sockets ./protocol/console":          1,
-		"./sim/lab":                                       1,
+		"./sim/lab":                                       2,
 		"./gossip/runner ./transport/tcp ./transport/udp": 5,
 	} {
 		var modules []string

@@ -15,7 +15,7 @@ import (
 func TestAServerThatIsTooOldIsAddedAfterItsUpgrade(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		c := w.Cluster(Spec{Servers: 3})
+		c := w.foundedBy(level.Newest, Spec{Servers: 3})
 		a, late := c.Servers[0], c.NewServer()
 		late.Level = level.Newest - 1
 		late.Start()

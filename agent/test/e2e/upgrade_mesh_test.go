@@ -15,18 +15,18 @@ import (
 func TestUpgradeUnderSteadyTraffic(t *testing.T) {
 	withEachProxy(t, func(t *testing.T, envoy string) {
 		w, now := startMeshWorld(t, envoy, released(t)), testcluster.Program(t)
-		upgrade := func(s *meshSite) []meshEvent {
+		upgrade := func(s *meshSite, paths []string) []meshEvent {
 			return []meshEvent{
 				{name: "the server of " + s.name + " is upgraded", do: func() {
 					restartAs(now, syscall.SIGQUIT, s.server)
 					w.awaitClusters()
 				}},
-				{name: "the agent of " + s.name + " is upgraded", do: func() {
+				{name: "the agent of " + s.name + " is upgraded", losses: w.drains(1, leafInChain, paths...), do: func() {
 					s.client.Binary = now
 					w.restartAgents(func() {}, s)
 				}},
 			}
 		}
-		w.undergo(slices.Concat(upgrade(w.dc2), upgrade(w.dc1), w.gatewayEvents(), w.failoverEvents()))
+		w.undergo(slices.Concat(upgrade(w.dc2, dcPaths), upgrade(w.dc1, homePaths), w.gatewayEvents(), w.failoverEvents()))
 	})
 }

@@ -44,7 +44,7 @@ func TestEachFlagChangesTheRunOrCausesAWarning(t *testing.T) {
 		"unjudged": "true", "set": "a.fanout=2", "without": "rest", "html": filepath.Join(t.TempDir(), "page")}
 	for mode, heeded := range map[string]string{
 		"-seed=31":                  "seed quiet hostile unjudged hashes quiet-pool set without html steered",
-		"-seeds=1 -from=31 -hashes": "seeds from duration hashes hostile unjudged quiet quiet-pool set without steered",
+		"-seeds=1 -from=31 -hashes": "seed seeds from duration hashes hostile unjudged quiet quiet-pool set without steered",
 		"-quiet-pool=5s -nodes=4":   "seed nodes loss quiet-pool quiet",
 	} {
 		plain, warnings := output(t, mode)
