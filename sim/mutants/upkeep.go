@@ -29,8 +29,8 @@ var upkeep = []Mutant{
 		New: "false && e.restores == restores {"},
 	{Name: "reused-id-never-expires", What: "a record that takes the ID of one that has just expired gets no timer",
 		Preset: "upkeep", File: "agent/node/duty/expiry.go", Old: "x.createIndex > e.expired[x.name]", New: "false",
-		Missed: "seeds reuse only the IDs of tokens, which a finished upgrade scans again anyway; " +
-			"TestATokenWithTheIDOfAnExpiredOneExpires in agent/node/duty finds it"},
+		Missed: "seeds reuse only the IDs of tokens, which are scanned again anyway; " +
+			"TestASessionWithTheIDOfAnExpiredOneExpires in agent/node/duty finds it"},
 	{Name: "lost-check-not-synced", What: "anti-entropy does not bring back a check that the catalog has lost",
 		Preset: "upkeep", File: "agent/node/local/diff.go", Old: "			c.inSync = false\n", New: ""},
 	{Name: "half-dead-removed", What: "autopilot removes a voter although half of them are dead", Preset: "upkeep",

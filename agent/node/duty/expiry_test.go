@@ -180,3 +180,17 @@ func TestRestoreLetsNoRenewalOvertakeAnExpiry(t *testing.T) {
 	f.decide(busy)
 	require.True(t, f.Sessions.Renew(l, session))
 }
+
+func TestASessionWithTheIDOfAnExpiredOneExpires(t *testing.T) {
+	t.Parallel()
+	f, _ := timing()
+	f.tick(f.Sessions)
+	f.decide(applied)
+	again := *session
+	again.CreateIndex++
+	f.publish(sessionChanged...)
+	f.tick(f.Sessions, []*catalog.Session{&again})
+	require.Equal(t, f.now+f.Sessions.full(timeout{after: sessionTTL}), f.Sessions.Deadline())
+	f.tick(f.Sessions)
+	require.Equal(t, &catalog.DestroySession{ID: "s"}, f.decide(applied))
+}
