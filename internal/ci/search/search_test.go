@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -38,6 +39,24 @@ func TestJobsAreDiscovered(t *testing.T) {
 	require.Contains(t, commands["repairs/sim.upgrade-finish"], "-interrupt=upgrade-finish")
 	require.Contains(t, commands["repairs/sim/lab.recovery"], "-C sim/lab ")
 	require.NotContains(t, commands, "full/catalog/acl")
+}
+
+// `go test -run` passes if its pattern matches no test.
+func TestJobsNameTests(t *testing.T) {
+	t.Parallel()
+	tests, err := testFiles(os.DirFS("../../.."))
+	require.NoError(t, err)
+	selection, checked := regexp.MustCompile(`go test -C (\S+) .*-run=(\w+)`), 0
+	for _, k := range repository(t) {
+		for _, j := range k.jobs {
+			if found := selection.FindStringSubmatch(j.command); found != nil {
+				checked++
+				declared := regexp.MustCompile(`\nfunc Test\w*` + found[2])
+				require.True(t, slices.ContainsFunc(tests[found[1]], declared.MatchString), "no test matches %s", j.command)
+			}
+		}
+	}
+	require.Greater(t, checked, 2)
 }
 
 func TestEveryJobComesRoundInShares(t *testing.T) {
