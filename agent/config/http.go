@@ -26,7 +26,7 @@ func (b *builder) httpKeys() []key {
 			shown: "AllowWriteHTTPFrom",
 			help:  "Network (CIDR) from which HTTP writes are allowed; by default any."},
 		{name: "http_config.max_header_bytes", to: &c.MaxHeaderBytes, shown: "HTTPMaxHeaderBytes",
-			help: "Maximum size of a request's headers in bytes; 0: 64 KiB. A request may have 500 headers."},
+			help: "Maximum size of a request's headers in bytes; 0: 64 KiB."},
 		{name: "http_config.use_cache", to: &b.useCache, def: true, shown: "HTTPUseCache",
 			help: "Allow reads from the agent's cache with ?cached."},
 		{name: "http_config.strict_responses", to: &c.Strict, reloads: true,

@@ -85,6 +85,7 @@ with 'ignored', because some proxies add the header to all requests.
 
 ## Limits
 
+- A request may have 500 headers.
 - JSON and HCL may nest 64 levels deep, also inside a setting.
 - A JSON body of more than 16 KiB or 512 values is parsed only if the client has one of the route's permissions. On
   routes that need no permission, it may have 8,192 values.
