@@ -17,9 +17,10 @@ import (
 // levels connects package upgrade, which decides what the cluster may write, with Raft.
 type levels struct {
 	*upgrade.Gate
-	timer     // is never due
+	timer     // of the recalls
 	s         *server
-	finishing []*call // wait until the end of the upgrade is applied
+	recalls   []func() // see callUp
+	finishing []*call  // wait until the end of the upgrade is applied
 }
 
 func newLevels(s *server, a *machine.Applied) *levels {
@@ -29,7 +30,6 @@ func newLevels(s *server, a *machine.Applied) *levels {
 }
 
 func (l *levels) lead(leadership) {}
-func (l *levels) tick()           {}
 
 func (l *levels) follow() {
 	l.OnStepDown()

@@ -8,10 +8,15 @@ import (
 	"concord/agent/wire"
 	"concord/catalog/level"
 	"concord/raft"
+	"concord/transport"
 )
 
-// rollCallTimeout is how long a server may take to tell its level when an upgrade is finished.
-const rollCallTimeout = 800 * time.Millisecond
+const (
+	// rollCallTimeout is how long a server may take to tell its level when an upgrade is finished.
+	rollCallTimeout = 800 * time.Millisecond
+	// rollCallPause is the pause before a server is asked again within that time.
+	rollCallPause = 100 * time.Millisecond
+)
 
 // finishUpgrade raises the level of the data to that of the servers. A recorded level is not enough for that, because
 // the server may have been rolled back since. So the leader asks each one now.
@@ -35,8 +40,31 @@ func (l leadership) finishUpgrade(c *call, _ *wire.FinishUpgrade) {
 		case l.levels.Stored() >= own && l.levels.LevelOf(string(v.ID)) <= own: // there is nothing to finish
 			note(nil)
 		default:
-			l.n.askAt(l.addrs[v.ID], &wire.WhoAreYou{}, rollCallTimeout, note)
+			l.levels.callUp(l.addrs[v.ID], l.n.now+rollCallTimeout, note)
 		}
+	}
+}
+
+// callUp asks a server for its level until a deadline. One failure says little: after a failed dial, the transport
+// refuses messages for a moment, even if the server is back.
+func (l *levels) callUp(server transport.Addr, deadline time.Duration, done func(*wire.Response)) {
+	n := l.s.n
+	n.askAt(server, &wire.WhoAreYou{}, max(deadline-n.now, rollCallPause), func(resp *wire.Response) {
+		if resp.Code == wire.OK || n.now+2*rollCallPause > deadline {
+			done(resp)
+			return
+		}
+		l.recalls = append(l.recalls, func() { l.callUp(server, deadline, done) })
+		l.by(n.now + rollCallPause)
+	})
+}
+
+// tick asks the servers again that have not responded to a roll call.
+func (l *levels) tick() {
+	recalls := l.recalls
+	l.recalls, l.at = nil, never
+	for _, recall := range recalls {
+		recall()
 	}
 }
 

@@ -124,6 +124,23 @@ func TestAnUpgradeIsNotFinishedWithoutTheWordOfEachServer(t *testing.T) {
 	require.Equal(t, wire.OK, c.boss().finishes().Code)
 }
 
+// After a failed dial, a transport refuses messages for a moment, even if the server is back.
+func TestAnUpgradeIsFinishedRightAfterAServersReturn(t *testing.T) {
+	t.Parallel()
+	c := upgraded(t, 3)
+	back, leader := c.aFollower(), c.boss()
+	back.crash()
+	leader.token++
+	leader.OnRequest(leader.token, &wire.Request{Procedure: &wire.FinishUpgrade{}})
+	leader.Drain()
+	c.pass(250 * time.Millisecond)
+	back.restart()
+	c.until("there is a response", func() bool { return leader.answers[leader.token] != nil })
+	resp := leader.answers[leader.token]
+	require.Equal(t, wire.OK, resp.Code, resp.Err)
+	require.Equal(t, level.Newest, leader.storedLevel())
+}
+
 func TestALeaderOfAnEarlierReleaseRefusesWhatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	c := newClusterOf(t, 3, 0, ofRelease(former))

@@ -83,7 +83,6 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 		a.awaitUpgradeStatus(`Next step: +start or remove ` + last.Name + `, and run `)
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), last.Name+" does not respond")
 		c.Start()
-		time.Sleep(time.Second) // after the failed call, the leader pauses up to 250 ms before it dials that server again
 
 		note := a.finding("upgrade-unfinished")
 		require.Equal(w, doctor.Note, note.Severity)
