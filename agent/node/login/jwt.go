@@ -107,8 +107,7 @@ func (s *jwtSettings) reach(ctx context.Context) error {
 
 // published are the keys at JWKSURL.
 func (s *jwtSettings) published(ctx context.Context) *fetchedKeys {
-	ctx = oidc.ClientContext(ctx, client(ctx, s.JWKSCACert))
-	return &fetchedKeys{oidc.NewRemoteKeySet(ctx, s.JWKSURL), s.JWTSupportedAlgs}
+	return &fetchedKeys{remoteKeys(ctx, client(ctx, s.JWKSCACert), s.JWKSURL), s.JWTSupportedAlgs}
 }
 
 func (s *jwtSettings) open(ctx context.Context, _ *memory) (method, error) {

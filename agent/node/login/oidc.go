@@ -82,8 +82,7 @@ type provider struct {
 
 func discover(ctx context.Context, issuer, ca string, algorithms []string) (*provider, error) {
 	p := &provider{client: client(ctx, ca), issuer: issuer}
-	with := oidc.ClientContext(ctx, p.client)
-	found, err := oidc.NewProvider(with, issuer)
+	found, err := oidc.NewProvider(oidc.ClientContext(ctx, p.client), issuer)
 	if err != nil {
 		return nil, fmt.Errorf("error checking OIDCDiscoveryURL: %w", err)
 	}
@@ -95,7 +94,7 @@ func discover(ctx context.Context, issuer, ca string, algorithms []string) (*pro
 		return nil, errors.New("error checking OIDCDiscoveryURL: the discovery document has no jwks_uri")
 	}
 	p.Provider, p.proofs = found, more.Proofs
-	p.keys = &fetchedKeys{oidc.NewRemoteKeySet(with, more.Keys), algorithms}
+	p.keys = &fetchedKeys{remoteKeys(ctx, p.client, more.Keys), algorithms}
 	return p, nil
 }
 

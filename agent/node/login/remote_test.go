@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -63,9 +64,12 @@ func newIssuer(t *testing.T, keys ...signer) *issuer {
 		i.mu.Lock()
 		defer i.mu.Unlock()
 		i.fetched++
-		// RFC 7517, section 5: ignore keys of kinds that you do not know.
+		// RFC 7517, section 5: ignore keys of kinds that you do not know, and keys with missing or wrong values.
 		set := []any{map[string]string{"kty": "AKP", "alg": "SLH-DSA-SHA2-128s", "pub": "AAAA"},
 			map[string]string{"kty": "AKP", "alg": "ML-DSA-44", "pub": base64.RawURLEncoding.EncodeToString(make([]byte, 1312))},
+			map[string]string{"kty": "AKP", "alg": "ML-DSA-65", "pub": "AAAA"},
+			map[string]string{"kty": "RSA", "alg": "RS256", "e": "AQAB"},
+			map[string]any{"kty": "EC", "crv": "P-256", "alg": 256},
 			map[string]string{"kty": "EC", "crv": "secp256k1", "x": "AAAA", "y": "AAAA"},
 			map[string]string{"kty": "OKP", "crv": "Ed448", "x": "AAAA"}}
 		for _, k := range i.keys {
@@ -146,6 +150,23 @@ func TestPublishedKeys(t *testing.T) {
 		require.ErrorContains(t, try(es, i.URL), "unexpected signature algorithm", kind)
 	}
 	require.ErrorContains(t, dialer(t.Context()).Allow(netip.MustParseAddr("169.254.169.254")), "metadata service")
+}
+
+func TestMalformedKeysAreIgnoredBehindARedirect(t *testing.T) {
+	t.Parallel()
+	i := newIssuer(t, rsaSigner(t))
+	moved := httptest.NewServer(http.RedirectHandler(i.URL+"/keys", http.StatusFound))
+	defer moved.Close()
+	require.NoError(t, (&jwtSettings{JWKSURL: moved.URL, JWKSCACert: certificateOf(i.Server)}).reach(t.Context()))
+}
+
+func TestAKeySetWithOnlyMalformedKeysNamesItsFault(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"keys": [{"kty": "RSA", "e": "AQAB"}]}`)
+	}))
+	defer server.Close()
+	require.ErrorContains(t, (&jwtSettings{JWKSURL: server.URL}).reach(t.Context()), "invalid RSA key, missing n/e values")
 }
 
 // A person logs in with a browser. The provider tells who it is.
