@@ -63,6 +63,7 @@ func (l *listener) limitHeaders(limit int) {
 // ServeHTTP gives a request to the service, unless its headers are too long or its body cannot be read.
 func (l *listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	admit(w, r)
+	defer limitLinger(w, r)
 	if r.Context().Value(framingKey{}).(*framing.Watch).Admit(w, r) && fits(w, r, int(l.headers.Load())) {
 		l.service.ServeHTTP(w, r)
 	}

@@ -31,6 +31,13 @@ func admit(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// limitLinger bounds the time for which Go's HTTP/1 server reads the rest of a body after the response.
+func limitLinger(w http.ResponseWriter, r *http.Request) {
+	if r.ProtoMajor == 1 && r.ContentLength != 0 {
+		http.NewResponseController(w).SetReadDeadline(time.Now().Add(headerTimeout))
+	}
+}
+
 // serve sends the request, and its response back. limit is for the whole response; 0: only its headers have to come in
 // time.
 func (f *forward) serve(w http.ResponseWriter, r *http.Request, limit time.Duration) {
@@ -113,14 +120,13 @@ type downstream struct {
 	body    *upload
 	own     http.Header // what the proxy adds to the final response; interim ones must not get it
 	whole   bool        // the response was not cut off
-	invited bool        // the client has got 100 Continue
 }
 
 // newDownstream asks for the body at once if the client waits for that, as Envoy does.
 func newDownstream(w http.ResponseWriter, r *http.Request, t *timeouts) *downstream {
 	d := &downstream{ResponseWriter: w, request: r, own: w.Header().Clone(), body: newUpload(w, r, t)}
 	clear(w.Header())
-	if d.invited = strings.EqualFold(r.Header.Get("Expect"), "100-continue"); d.invited {
+	if strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		r.Header.Del("Expect")
 		d.WriteHeader(http.StatusContinue)
 	}
@@ -136,10 +142,11 @@ func (d *downstream) respond() {
 }
 
 // end resets the connection of an HTTP/1.0 client whose response was cut off. It would take a close for the proper end.
-// It also ends a read of the body after 100 Continue: Go's HTTP/1 server sends no response while that read waits.
+// It also ends a read of the body. While that read waits, Go's HTTP/1 server sends no response after 100 Continue, and
+// when the server ends the read itself, it clears the deadline of limitLinger.
 func (d *downstream) end() {
-	if d.invited && d.request.ProtoMajor == 1 && !d.body.complete.Load() {
-		http.NewResponseController(d.ResponseWriter).SetReadDeadline(time.Now())
+	if d.request.ProtoMajor == 1 && !d.body.complete.Load() {
+		d.body.interrupt(d.ResponseWriter)
 	}
 	if !d.whole && !d.request.ProtoAtLeast(1, 1) {
 		abort(d.request.Context().Value(connKey{}).(net.Conn))

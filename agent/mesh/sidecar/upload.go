@@ -9,6 +9,7 @@ import (
 	"net/http/httptrace"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // upload is the body of a request. It may still arrive while the response leaves.
@@ -17,7 +18,8 @@ type upload struct {
 	timeouts *timeouts
 	complete atomic.Bool
 	closed   atomic.Bool
-	err      error // Go's server reports a truncated body once, and io.EOF after that
+	reading  sync.Mutex // held while a read waits for the client
+	err      error      // Go's server reports a truncated body once, and io.EOF after that
 }
 
 // newUpload replaces the body of a request. Without full duplex, Go's HTTP/1 server would discard the unread part as
@@ -33,6 +35,8 @@ func newUpload(w http.ResponseWriter, r *http.Request, t *timeouts) *upload {
 }
 
 func (u *upload) Read(p []byte) (n int, _ error) {
+	u.reading.Lock()
+	defer u.reading.Unlock()
 	if u.err != nil {
 		return 0, u.err
 	}
@@ -53,6 +57,15 @@ func (u *upload) Read(p []byte) (n int, _ error) {
 func (u *upload) Close() error {
 	u.closed.Store(true)
 	return nil
+}
+
+// interrupt closes the body, and returns when no read waits for the client.
+func (u *upload) interrupt(w http.ResponseWriter) {
+	u.Close()
+	if http.NewResponseController(w).SetReadDeadline(time.Now()) == nil {
+		u.reading.Lock()
+		defer u.reading.Unlock()
+	}
 }
 
 // replayed is how much of a body the proxy keeps to send it again.

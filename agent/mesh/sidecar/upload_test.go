@@ -79,6 +79,56 @@ func TestEarlyResponseEndsTheConnection(t *testing.T) {
 	require.True(t, res.Close)
 }
 
+// handled is a service that serves HTTP on each connection.
+type handled struct{ http.HandlerFunc }
+
+func (handled) connect(l *listener, c *guarded) { l.http(c) }
+
+// The client gets an early response at once, and has headerTimeout to end its upload. The clock is virtual.
+func TestStalledUploadEndsAfterAnEarlyResponse(t *testing.T) {
+	t.Parallel()
+	refusals := map[string]http.HandlerFunc{
+		"the proxy": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
+		"the service": func(w http.ResponseWriter, r *http.Request) {
+			f := forwardTo(nil)
+			f.targets[0].web.RegisterProtocol("http", earlyRefusal{})
+			f.serve(w, r, 0)
+		}}
+	for refuser, refuse := range refusals {
+		for _, framing := range []string{"Content-Length: 9", "Content-Length: 9\r\nExpect: 100-continue", "Transfer-Encoding: chunked"} {
+			synctest.Test(t, func(t *testing.T) {
+				l := &listener{service: handled{refuse}, requests: make(chan net.Conn), ctx: t.Context(), closing: t.Context()}
+				l.limitHeaders(0)
+				client, conn := net.Pipe()
+				defer client.Close()
+				l.http(conn)
+				begun := time.Now()
+				client.SetDeadline(begun.Add(headerTimeout + time.Second))
+				fmt.Fprintf(client, "PUT / HTTP/1.1\r\nHost: api\r\n%s\r\n\r\n", framing)
+				from := bufio.NewReader(client)
+				res, err := http.ReadResponse(from, nil)
+				if err == nil && res.StatusCode == http.StatusContinue {
+					res, err = http.ReadResponse(from, nil)
+				}
+				require.NoError(t, err, "%s, %s", refuser, framing)
+				require.Equal(t, http.StatusForbidden, res.StatusCode)
+				require.Less(t, time.Since(begun), time.Second)
+				_, err = io.ReadAll(from)
+				require.NoError(t, err, "%s, %s", refuser, framing)
+			})
+		}
+	}
+}
+
+// earlyRefusal is a next hop that responds while the proxy waits for the body.
+type earlyRefusal struct{}
+
+func (earlyRefusal) RoundTrip(r *http.Request) (*http.Response, error) {
+	go io.Copy(io.Discard, r.Body)
+	synctest.Wait()
+	return &http.Response{StatusCode: http.StatusForbidden, Header: http.Header{}, Body: http.NoBody, Request: r}, nil
+}
+
 // What follows a request with faulty framing is no new request.
 func TestFaultyFramingEndsTheConnection(t *testing.T) {
 	t.Parallel()
