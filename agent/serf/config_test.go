@@ -204,6 +204,18 @@ func FuzzMerge(f *testing.F) {
 	})
 }
 
+func TestJSONInAnotherEncodingLoadsWithAWarning(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	path := write(t, filepath.Join(folder, "c.json"), "{\"node_name\": \"a\",\n\"tags\": {\"city\": \"K\xf6ln\"}}")
+	for _, arg := range []string{"-config-file=" + path, "-config-dir=" + folder} {
+		c, warnings, err := Load([]string{arg})
+		require.NoError(t, err)
+		require.Equal(t, "a", c.NodeName)
+		require.Equal(t, []string{"Warning: " + path + ": line 2: this is not text in UTF-8: save the file as UTF-8"}, warnings)
+	}
+}
+
 func TestWhereFilesAreWrong(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

@@ -33,8 +33,18 @@ func Load(args []string) (c Config, warnings []string, err error) {
 		return c, nil, fmt.Errorf("%q is not a flag: the agent takes no arguments", fs.Arg(0))
 	}
 	for _, f := range files {
-		if err := c.read(f); err != nil {
-			return c, nil, err
+		paths, err := configFiles(f)
+		if err != nil {
+			return c, nil, fmt.Errorf("Error reading configuration: %w", err)
+		}
+		for _, path := range paths {
+			doubt, err := c.readFile(path)
+			if err != nil {
+				return c, nil, err
+			}
+			if doubt != nil {
+				warnings = append(warnings, fmt.Sprintf("Warning: %v", doubt))
+			}
 		}
 	}
 	fs, _ = flagSet(&c, new([]string))
@@ -44,7 +54,7 @@ func Load(args []string) (c Config, warnings []string, err error) {
 	if c, err = c.WithDefaults(); err != nil {
 		return c, nil, err
 	}
-	warnings = c.correct()
+	warnings = append(warnings, c.correct()...)
 	return c, warnings, c.Validate()
 }
 
@@ -92,38 +102,30 @@ func (c *Config) fitSizes() (warnings []string) {
 	return warnings
 }
 
-// read takes over a file, or the files of a folder whose names end in .json, in alphabetical order.
-func (c *Config) read(path string) error {
-	info, err := os.Stat(path)
-	if err != nil {
-		return fmt.Errorf("Error reading configuration: %w", err)
-	}
-	if !info.IsDir() {
-		return c.readFile(path)
+// configFiles returns a file, or the files of a folder whose names end in .json, in alphabetical order.
+func configFiles(path string) (paths []string, _ error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return []string{path}, err
 	}
 	entries, err := os.ReadDir(path) // in alphabetical order
-	if err != nil {
-		return fmt.Errorf("Error reading configuration: %w", err)
-	}
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".json") && !e.IsDir() {
-			if err := c.readFile(filepath.Join(path, e.Name())); err != nil {
-				return err
-			}
+			paths = append(paths, filepath.Join(path, e.Name()))
 		}
 	}
-	return nil
+	return paths, err
 }
 
-func (c *Config) readFile(path string) error {
-	data, err := usertext.ReadFile(path)
-	if err != nil && !json.Valid(data) { // JSON in another encoding loads, so that no agent fails to start for that
-		return fmt.Errorf("Error reading configuration: %w", err)
+// readFile takes over a file. JSON in another encoding only causes a doubt, because the agent of a host must start again.
+func (c *Config) readFile(path string) (doubt, _ error) {
+	data, doubt := usertext.ReadFile(path)
+	if doubt != nil && !json.Valid(data) {
+		return nil, fmt.Errorf("Error reading configuration: %w", doubt)
 	}
 	if err := c.merge(data); err != nil {
-		return fmt.Errorf("Error decoding '%s': line %d: %w", path, 1+bytes.Count(data[:offset(data, err)], []byte("\n")), err)
+		return nil, fmt.Errorf("Error decoding '%s': line %d: %w", path, 1+bytes.Count(data[:offset(data, err)], []byte("\n")), err)
 	}
-	return nil
+	return doubt, nil
 }
 
 // offset is where in the data an error is.
