@@ -2,6 +2,9 @@ package pool
 
 import (
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"encoding/base64"
 	"io"
 	"net"
 	"net/netip"
@@ -129,15 +132,23 @@ func TestAScreenedListArrivesWhole(t *testing.T) {
 	}
 }
 
-// panicking is a stream that makes its reader panic.
-type panicking struct{ net.Conn }
-
-func (panicking) Read([]byte) (int, error) { panic("index out of range") }
-
-func TestAListThatMakesMemberlistPanicIsScreened(t *testing.T) {
+// memberlist takes the first byte of a decrypted message for its type, even if the message is empty.
+func TestAStreamThatMakesMemberlistPanicIsScreened(t *testing.T) {
 	t.Parallel()
-	near, _ := net.Pipe()
+	key, nonce := make([]byte, 16), make([]byte, 12)
+	block, err := aes.NewCipher(key)
+	require.NoError(t, err)
+	gcm, err := cipher.NewGCM(block)
+	require.NoError(t, err)
+	const encrypted, version = 10, 1
+	head := []byte{encrypted, 0, 0, 0, byte(1 + len(nonce) + gcm.Overhead())}
+
+	p := lonely().pool
+	p.own.Store(&self{keys: []string{base64.StdEncoding.EncodeToString(key)}})
+	p.cfg.LAN.AcceptPlaintext = true
+	near, far := net.Pipe()
 	defer near.Close()
-	_, err := lonely().pool.screen(panicking{near})
+	go far.Write(slices.Concat(head, []byte{version}, nonce, gcm.Seal(nil, nonce, nil, head)))
+	_, err = p.screen(near)
 	require.ErrorIs(t, err, errMalformed)
 }
