@@ -66,29 +66,20 @@ func (a *Agent) dialOnly(bind netip.Addr, own netip.AddrPort) tcp.Config {
 // findOlder returns a *node.OlderMemberError if the pool has such a member.
 func (a *Agent) findOlder(cfg *node.Config, pool census.Pool, retryJoin []string, wan bool) error {
 	peers := pool.Gossip.Swim.Peers
-	peers = peers[:min(len(peers), maxAsked)]
 	pool.Gossip.Swim.Peers, pool.Gossip.Swim.Former = nil, swim.Former{}
-	seeds := a.seedsToAsk(retryJoin, wan)
-	addrs := slices.Clone(seeds)
-	for _, p := range peers {
-		if !slices.Contains(addrs, p.Addr) {
-			addrs = append(addrs, p.Addr)
-		}
+	lists, err := pool.Lists(a.ctx, peers[:min(len(peers), maxAsked)])
+	if err == nil && !slices.ContainsFunc(lists, census.ShowsPool) { // names and cloud providers can take seconds
+		var more []*swim.Message
+		more, err = pool.Lists(a.ctx, a.seedsToAsk(retryJoin, wan))
+		lists = append(lists, more...)
 	}
-	results, err := pool.Ask(a.ctx, addrs)
 	if err != nil {
 		return err
 	}
 	var older []*swim.Update
 	listed := map[string]bool{}
-	for _, at := range addrs {
-		reply := results[at].Reply
-		// An agent of another cluster may have got the address of a saved member.
-		isResponder := func(p swim.Peer) bool { return p.Addr == at && (p.Name == "" || p.Name == reply.From) }
-		if reply == nil || !slices.Contains(seeds, at) && !slices.ContainsFunc(peers, isResponder) {
-			continue
-		}
-		for _, u := range cfg.OlderMembers(reply, wan) {
+	for _, list := range lists {
+		for _, u := range cfg.OlderMembers(list, wan) {
 			if !listed[u.Name] {
 				listed[u.Name], older = true, append(older, u)
 			}
@@ -124,9 +115,12 @@ func (a *Agent) confirmOlder(cfg *node.Config, pool census.Pool, older []*swim.U
 }
 
 // seedsToAsk resolves the lines of retry_join. The join itself reports those that cannot be resolved.
-func (a *Agent) seedsToAsk(lines []string, wan bool) []netip.AddrPort {
+func (a *Agent) seedsToAsk(lines []string, wan bool) (seeds []swim.Peer) {
 	ctx, cancel := context.WithTimeout(a.ctx, census.Timeout)
 	defer cancel()
-	seeds, _ := a.resolve(ctx, a.discover(ctx, a.log, lines), a.poolPort(wan))
-	return seeds[:min(len(seeds), maxAsked)]
+	addrs, _ := a.resolve(ctx, a.discover(ctx, a.log, lines), a.poolPort(wan))
+	for _, addr := range addrs[:min(len(addrs), maxAsked)] {
+		seeds = append(seeds, swim.Peer{Addr: addr})
+	}
+	return seeds
 }

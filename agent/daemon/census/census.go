@@ -5,6 +5,7 @@ package census
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"time"
 
 	"concord/gossip"
@@ -13,8 +14,12 @@ import (
 	"concord/transport/tcp"
 )
 
-// Timeout is how long Ask waits for an address that neither responds nor fails.
-const Timeout = 3 * time.Second
+const (
+	// Timeout is how long a census waits for an address that neither responds nor fails.
+	Timeout = 3 * time.Second
+	// grace is how long Lists still waits once it has the list of a pool. An agent that is away for long loses its sessions.
+	grace = 200 * time.Millisecond
+)
 
 // Pool says how to reach the members of a pool.
 type Pool struct {
@@ -31,22 +36,54 @@ type Result struct {
 	Stopped bool
 }
 
-// Ask asks all addresses side by side.
+// ShowsPool tells whether a reply lists more than its sender, who may not have joined yet.
+func ShowsPool(reply *swim.Message) bool { return len(reply.Members) > 1 }
+
+// Lists returns the replies of peers. An agent of another cluster may have got a peer's address, so a reply must have
+// the peer's name, if that is known.
+func (p Pool) Lists(ctx context.Context, peers []swim.Peer) (lists []*swim.Message, _ error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var addrs []netip.AddrPort
+	for _, peer := range peers {
+		if !slices.Contains(addrs, peer.Addr) {
+			addrs = append(addrs, peer.Addr)
+		}
+	}
+	err := p.ask(ctx, addrs, func(from netip.AddrPort, r Result) {
+		isSender := func(peer swim.Peer) bool { return peer.Addr == from && (peer.Name == "" || peer.Name == r.Reply.From) }
+		if r.Reply == nil || !slices.ContainsFunc(peers, isSender) {
+			return
+		}
+		if lists = append(lists, r.Reply); ShowsPool(r.Reply) {
+			time.AfterFunc(grace, cancel)
+		}
+	})
+	return lists, err
+}
+
+// Ask returns what each address has yielded.
 func (p Pool) Ask(ctx context.Context, addrs []netip.AddrPort) (map[netip.AddrPort]Result, error) {
-	results, waiting := map[netip.AddrPort]Result{}, map[transport.Addr]netip.AddrPort{}
+	results := map[netip.AddrPort]Result{}
+	return results, p.ask(ctx, addrs, func(from netip.AddrPort, r Result) { results[from] = r })
+}
+
+// ask asks all addresses side by side, and passes on the results as they arrive.
+func (p Pool) ask(ctx context.Context, addrs []netip.AddrPort, yield func(netip.AddrPort, Result)) error {
+	waiting := map[transport.Addr]netip.AddrPort{}
 	p.Gossip.Admit = func(packet *swim.Packet, _ bool) bool {
 		if packet.Message.Type == swim.MsgPushPullReply {
-			results[packet.Addr] = Result{Reply: &packet.Message}
+			yield(packet.Addr, Result{Reply: &packet.Message})
 		}
 		return false
 	}
 	member, err := gossip.New(p.Gossip, nil, 0)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	streams, err := tcp.New(p.TCP)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer streams.Close()
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
@@ -72,17 +109,17 @@ func (p Pool) Ask(ctx context.Context, addrs []netip.AddrPort) (map[netip.AddrPo
 			}
 		case ev := <-in.events:
 			if from, asked := waiting[ev.Peer]; asked {
-				results[from] = Result{Stopped: ev.Type == transport.Refused}
+				yield(from, Result{Stopped: ev.Type == transport.Refused})
 				delete(waiting, ev.Peer)
 			}
 		case <-ctx.Done():
-			return results, nil
+			return nil
 		}
 	}
-	return results, nil
+	return nil
 }
 
-// inbox is a transport.Handler that hands everything to Ask.
+// inbox is a transport.Handler that hands everything to ask.
 type inbox struct {
 	envelopes chan transport.Envelope
 	events    chan transport.Event

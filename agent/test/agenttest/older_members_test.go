@@ -75,6 +75,34 @@ func TestAFirstStartBesideAnOlderMemberChangesNothing(t *testing.T) {
 	})
 }
 
+// A client agent keeps its sessions only if it is back within three seconds.
+func TestASilentHostDoesNotDelayAFirstStart(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.NewCluster(Spec{Servers: 3, Clients: 2}).runs("concord.7").Start()
+		a := c.Clients[0]
+		a.ranBefore()
+		a.CutFrom(c.Followers()[0], c.Clients[1]) // one is in retry_join, and both are saved members
+		begun := time.Now()
+		a.Start()
+		require.Less(w, time.Since(begun), 500*time.Millisecond, "of virtual time")
+	})
+}
+
+func TestAFirstStartAsksRetryJoinIfItsMembersHaveMoved(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.NewCluster(Spec{Servers: 1, Clients: 1}).runs("concord.6").Start()
+		a, server := c.Clients[0], c.Servers[0]
+		a.ranBefore()
+		server.Stop()
+		server.Move(w.NewIP())
+		c.Servers[0].Start()
+		a.Config[0] = "retry_join = " + addresses(c.Servers)
+		require.ErrorContains(w, a.TryStart(), `member "s1" at `+server.IP.String())
+	})
+}
+
 func TestAFirstStartSeesAnOlderDatacenter(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
