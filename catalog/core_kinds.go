@@ -107,9 +107,6 @@ const sinceEndedKeys = SinceOwners
 // SinceHistoryLimit is known to the servers that heed TendHistory.Limit.
 const SinceHistoryLimit = SinceReplacements
 
-// SinceNoExpiry is known to the servers that heed Origin.NoExpiry.
-const SinceNoExpiry = SinceReplacements
-
 const (
 	kindBootstrap   = 17
 	kindDeleteEntry = 34

@@ -31,8 +31,7 @@ type Origin struct {
 	Checks bool
 	// Definitions are those of a deregistered service's checks, from AcceptDefinitions. They need Checks.
 	Definitions string
-	// NoExpiry leaves the expiry of old records to a later command, because it reads them, and they may be damaged. The
-	// leader sets it only once the log has an entry that needs SinceNoExpiry.
+	// NoExpiry leaves the expiry of old records to a later command, because it reads them, and they may be damaged.
 	NoExpiry bool
 }
 

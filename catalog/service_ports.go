@@ -109,6 +109,3 @@ func (s *NodeService) completePorts() {
 		s.Port = s.Ports.Default()
 	}
 }
-
-// NamesPorts tells whether servers must know named ports to have the service.
-func (s *NodeService) NamesPorts() bool { return s.Ports != nil || s.Proxy.namesPorts() }

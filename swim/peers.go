@@ -91,10 +91,6 @@ func (n *Node) aloneSince() (since time.Duration) {
 
 // FormatPeers returns peers as text for a file, with a line "ADDRESS name=NAME:id=ID" for each peer. The line of a Lost
 // peer is "lost=ADDRESS&name=NAME:id=ID".
-//
-// The format is safe for earlier releases, which read each word as an address. They skip the word "name=NAME:id=ID"
-// without a DNS query, because what follows its colon is not a port. They would join whichever node has the address of
-// a lost peer, so that peer's whole line is a single word that they skip.
 func FormatPeers(peers []Peer) string {
 	var b strings.Builder
 	for _, p := range peers {

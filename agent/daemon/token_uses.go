@@ -61,7 +61,7 @@ func (u *tokenUses) take() (seen map[string]bool) {
 	return seen
 }
 
-// recordUses keeps the LastUsedTime of tokens. It writes only while the history is on, which has ended downgrades.
+// recordUses keeps the LastUsedTime of tokens. It writes only while the history is on.
 func (a *Agent) recordUses() {
 	due, next := map[string]bool{}, time.Now().Add(usesWrite)
 	for sleep.For(a.ctx, usesLook) {

@@ -42,7 +42,7 @@ func (s *server) routeAbroad(c *call) {
 				if token := tokenAbroad(s.n.wallTime(), own, stored); token != own.token {
 					c.Req = withToken(c.Req, token)
 				}
-				if name := queryOf(c.Req); name != c.Req.Prepared { // earlier releases do not know FailoverFrom
+				if name := queryOf(c.Req); name != c.Req.Prepared { // a query that lends no token is not named abroad
 					req := *c.Req
 					req.Prepared, c.Req = name, &req
 				}

@@ -27,7 +27,7 @@ type write struct {
 
 	onBehalf   *call             // the client's procedure that this command of the leader completes, or nil
 	begunIn    uint64            // the term in which the driver got this procedure
-	rehearseIn uint64            // the term in which it came to be rehearsed; 0: this server only screens it
+	rehearseIn uint64            // the term in which it came to be rehearsed; 0: it has not
 	startACL   *catalog.StartACL // follows this end of a restore in the log
 	weight     *catalog.Weight   // nil: fitsDisks has not needed it
 	frees      uint64            // Freed of the weight with which it has passed fitsDisks

@@ -13,7 +13,7 @@ import (
 type port struct {
 	number    int
 	claims    []*claim // in the order in which proxies take them, listener by listener
-	guarded   bool     // agents of earlier releases must not open it
+	guarded   bool     // its listeners are stored in Guarded
 	contested bool     // several tcp-routes want it
 
 	owners map[string]*binding // the route that gets each thing that only one can have, by its key

@@ -42,7 +42,7 @@ type NoCounts struct {
 type ClientRow struct {
 	Agent     string // The agent that received the requests. One of another datacenter is `NAME.DATACENTER`.
 	Remote    bool   // The agent is in another datacenter.
-	Address   string // The client's IP address, or `unix`. Empty for an agent's own requests and for older agents.
+	Address   string // The client's IP address, or `unix`. Empty for an agent's own requests.
 	UserAgent string // The client's `User-Agent` header.
 	Accessor  string // The token's accessor ID, or `unknown`. Empty without ACLs.
 	Method    string // The RPC method, or `DNS`.

@@ -37,8 +37,7 @@ type Proxy struct {
 	// that a transparent proxy may call, and those behind an ingress gateway or an API gateway.
 	Upstreams []*Upstream `json:",omitempty"`
 
-	// PortUpstreams are the upstreams of a sidecar that name a port. They are apart, so that a proxy of an earlier
-	// release does not lead them to the default port.
+	// PortUpstreams are the upstreams of a sidecar that name a port. Upstreams has the others.
 	PortUpstreams []*Upstream `json:",omitempty"`
 
 	// ProgramListeners are those of a program without a proxy.

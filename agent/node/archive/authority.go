@@ -19,7 +19,7 @@ import (
 // builtIn is the provider whose keys are in the state.
 const builtIn = "consul"
 
-// namedForConsul are the keys of an authority under both names. The second one is for earlier releases of Concord.
+// namedForConsul are the keys of an authority under both names. Archives of version 1 have both.
 func namedForConsul(a *catalog.Authority, c *catalog.AuthorityConfig) []*catalog.Authority {
 	if a == nil {
 		return nil

@@ -47,7 +47,7 @@ type peering struct {
 }
 
 // trusted is a peering with the peer's roots, without which proxies would refuse the peer after a restore until it is
-// connected again. Earlier releases refuse a record with these fields, so it follows one without them, and replaces it.
+// connected again. In an archive it follows a record without these fields, and replaces that record.
 type trusted struct {
 	Peering     peering
 	TrustDomain string

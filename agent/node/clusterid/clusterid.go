@@ -1,5 +1,5 @@
 // Package clusterid defines the ID of a cluster, which includes its lineage. It is the name in raft.Configuration, and
-// earlier releases store and compare it as opaque text.
+// Raft stores it as opaque text.
 package clusterid
 
 import (

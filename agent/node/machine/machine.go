@@ -29,7 +29,7 @@ var (
 	keyReceived = []byte{0x03}
 	// keyNewest has the greatest number of a command that was ever applied, if not all releases know it.
 	keyNewest = []byte{0x04}
-	// keyLevels has the last wire.Levels. Releases before concord.4 ignore it, so it may be out of date after a rollback.
+	// keyLevels has the last wire.Levels. It may be out of date in a state that a release before concord.4 has written to.
 	keyLevels = []byte{0x05}
 )
 

@@ -17,7 +17,7 @@ import (
 // applies, and any may look.
 //
 // The store has them beside the catalog, in one record for each applied batch. So they are in snapshots for followers,
-// but not in archives, and earlier releases ignore them.
+// but not in archives.
 type Receipts struct {
 	mu     sync.Mutex
 	time   time.Duration

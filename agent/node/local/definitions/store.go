@@ -40,7 +40,7 @@ type file struct {
 	Service *service               `json:"service,omitempty"`
 	Check   *local.CheckDefinition `json:"check,omitempty"`
 	State   *state                 `json:"state,omitempty"`
-	// Standby are further definitions, whose IDs differ only in case. Releases up to concord.3 ignore them.
+	// Standby are further definitions, whose IDs differ only in case.
 	Standby local.Standby `json:"standby,omitzero"`
 	forConsul
 }
@@ -95,10 +95,8 @@ func ownFiles(dir string) ([]fs.DirEntry, error) {
 }
 
 // tidy removes files that a crash left half written, and puts those aside that an earlier release could not read.
-// It also removes HASH.tags.tmp, where concord.5 saves overridden tags. A rollback would bring those back, so their
-// removal has to survive a power failure.
+// It also removes HASH.tags.tmp, where concord.5 has saved overridden tags.
 func tidy(dir string) error {
-	removed := false
 	names, err := ownFiles(dir)
 	for _, e := range names {
 		path := filepath.Join(dir, e.Name())
@@ -108,11 +106,8 @@ func tidy(dir string) error {
 			_, failed := setAside(path)
 			err = errors.Join(err, failed)
 		case strings.HasSuffix(path, durable.TempSuffix) && !strings.HasSuffix(path, copySuffix):
-			removed, err = true, errors.Join(err, remove(path))
+			err = errors.Join(err, remove(path))
 		}
-	}
-	if removed {
-		err = errors.Join(err, durable.SyncDir(dir))
 	}
 	return err
 }
