@@ -68,13 +68,13 @@ func find(values map[string]any, path string) any {
 }
 
 // decodeFile returns the text of a configuration file. Another encoding is only worth a warning, because the agent of a
-// host must start again. That includes UTF-16 without a mark, a second mark, and stray bytes behind the text.
+// host must start again. That includes UTF-16 without a mark, and stray bytes behind the text.
 func decodeFile(file []byte) (_ string, doubt error) {
 	text, doubt := usertext.Decode(file)
 	if doubt != nil && len(file) > 1 && file[0] != 0 && file[1] == 0 {
 		text, _ = usertext.Decode(append([]byte("\xff\xfe"), file...))
 	}
-	return strings.TrimRight(strings.TrimLeft(string(text), "\ufeff"), "\x00\ufffd"), doubt
+	return strings.TrimRight(string(text), "\x00\ufffd"), doubt
 }
 
 // parse reads a file's text. format is "json" or "hcl"; if it is empty, the file's name decides.

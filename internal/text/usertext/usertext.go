@@ -3,11 +3,11 @@ package usertext
 
 import (
 	"bytes"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -36,9 +36,8 @@ func Decode(file []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.Contains(text, []byte("\n")) { // otherwise a comment would hide all lines after it
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	}
+	text = bytes.TrimLeft(endLinesAtCR(text), "\ufeff")
+	text = bytes.ReplaceAll(text, []byte("\n\ufeff"), []byte("\n")) // joined files have more marks
 	number := 0
 	for line := range bytes.Lines(text) {
 		if number++; Check(line) != nil {
@@ -46,6 +45,24 @@ func Decode(file []byte) ([]byte, error) {
 		}
 	}
 	return text, nil
+}
+
+var stringOrCR = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|\r\n?`)
+
+// endLinesAtCR turns a lone CR into LF, because a comment would hide the lines after it. Beside LFs, a CR in a string stays.
+func endLinesAtCR(text []byte) []byte {
+	switch {
+	case bytes.Count(text, []byte("\r")) == bytes.Count(text, []byte("\r\n")):
+		return text
+	case !bytes.Contains(text, []byte("\n")):
+		return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
+	return stringOrCR.ReplaceAllFunc(text, func(found []byte) []byte {
+		if len(found) == 1 {
+			return []byte("\n")
+		}
+		return found
+	})
 }
 
 // ReadFile is Decode for the file at a path. Its errors name the file.
@@ -59,26 +76,4 @@ func ReadFile(path string) ([]byte, error) {
 		err = fmt.Errorf("%s: %w", path, err)
 	}
 	return text, err
-}
-
-// ReadPEM is ReadFile for certificates and keys. The comments around their blocks may have any encoding.
-func ReadPEM(path string) ([]byte, error) {
-	text, err := ReadFile(path)
-	if bytes.Contains(text, []byte("-----BEGIN ")) {
-		return text, nil
-	}
-	return text, err
-}
-
-// ReadKeyPair is tls.LoadX509KeyPair with ReadPEM.
-func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := ReadPEM(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := ReadPEM(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
 }

@@ -3,6 +3,7 @@ package usertext
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,11 +16,21 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		"UTF-16LE":          "\xff\xfe\xe4\x00\n\x00b\x00\n\x00",
 		"UTF-16BE":          "\xfe\xff\x00\xe4\x00\n\x00b\x00\n",
 		"CR":                "ä\rb\r",
+		"CR and LF":         "ä\rb\n",
+		"two marks":         "\ufeff\ufeffä\nb\n",
+		"two joined files":  "\ufeffä\n\ufeffb\n",
 	} {
 		text, err := Decode([]byte(file))
 		require.NoError(t, err, name)
 		require.Equal(t, "ä\nb\n", string(text), name)
 	}
+}
+
+// A template gets such a value from a file of Windows.
+func TestACRInAStringEndsNoLine(t *testing.T) {
+	text, err := Decode([]byte("# a\rid = \"b\r\"\r\n"))
+	require.NoError(t, err)
+	require.Equal(t, "# a\nid = \"b\r\"\r\n", string(text))
 }
 
 func TestOtherEncodingsAreNamedByFileAndLine(t *testing.T) {
@@ -37,9 +48,32 @@ func TestOtherEncodingsAreNamedByFileAndLine(t *testing.T) {
 	}
 }
 
+const block = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+
+// Go's parser would skip the damaged block without a word.
+func TestEachBlockOfPEMMustBeReadable(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "ca.pem")
+	for file, whole := range map[string]bool{
+		block + "\ufeff" + block:                             true,
+		block + strings.ReplaceAll(block, "\n", "\r\n"):      true,
+		block + "#" + strings.ReplaceAll(block, "\n", "\n#"): true,
+		block + block[:33]:                                   false,
+		block + "  " + block:                                 false,
+		block + strings.TrimSpace(block) + block:             false,
+		block + strings.ReplaceAll(block, "", "\x00"):        false,
+	} {
+		require.NoError(t, os.WriteFile(path, []byte(file), 0o600))
+		if _, err := ReadPEM(path); whole {
+			require.NoError(t, err, "%q", file)
+		} else {
+			require.ErrorContains(t, err, path+": only 1 of its ", "%q", file)
+		}
+	}
+}
+
 func TestCommentsAroundPEMMayHaveAnyEncoding(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ca.pem")
-	const file = "friendlyName: M\xfcller\n-----BEGIN CERTIFICATE-----\n"
+	const file = "friendlyName: M\xfcller\n" + block
 	require.NoError(t, os.WriteFile(path, []byte(file), 0o600))
 	text, err := ReadPEM(path)
 	require.NoError(t, err)
