@@ -129,7 +129,11 @@ func (o Options) token() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("Error loading token file %s : %w", o.TokenFile, err)
 	}
-	return cmp.Or(strings.TrimSpace(string(text)), o.Token), nil
+	token := strings.TrimSpace(string(text))
+	if strings.Contains(token, "\n") {
+		return "", fmt.Errorf("Error loading token file %s : it has several lines: keep only the token's secret", o.TokenFile)
+	}
+	return cmp.Or(token, o.Token), nil
 }
 
 func (o Options) tls() (*tls.Config, error) {

@@ -98,8 +98,10 @@ func TestWhichTokenCounts(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, test.want, c.Token())
 	}
+	_, err := New(Options{TokenFile: file("two", "# of web\nsecret\n")})
+	require.ErrorContains(t, err, dir+"/two : it has several lines: keep only the token's secret")
 	t.Setenv("CONSUL_CACERT", "none.pem")
-	_, err := New(Options{CAPath: t.TempDir()})
+	_, err = New(Options{CAPath: t.TempDir()})
 	require.NoError(t, err)
 	_, err = New(Options{})
 	require.ErrorContains(t, err, "none.pem")

@@ -41,10 +41,7 @@ func bootstrapACL(fs *flag.FlagSet) func(*call) error {
 			BootstrapSecret string `json:",omitempty"`
 		}
 		if len(c.args) == 1 {
-			secret, err := c.content("@" + c.args[0])
-			if c.args[0] == "-" {
-				secret, err = c.content("-")
-			}
+			secret, err := c.document(c.args[0])
 			if err != nil {
 				return fmt.Errorf("Error reading provided token: %w", err)
 			}

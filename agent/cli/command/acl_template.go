@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"concord/internal/text/hcltext"
+	"concord/catalog/entry/entrytext"
+	"concord/internal/text/decode"
 )
 
 // templateVerbs: https://developer.hashicorp.com/consul/commands/acl/templated-policy
@@ -46,25 +47,34 @@ func (c *call) templatesIn(path string) (out []templated, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var file struct {
-		All []struct {
-			Template    string `hcl:",key"`
-			Name        string
-			Datacenters []string
-		} `hcl:"TemplatedPolicy"`
+	type settings struct {
+		Name        string
+		Datacenters []string
 	}
-	if err := hcltext.Decode(text, &file); err != nil {
+	var file struct{ TemplatedPolicy []map[string][]settings }
+	values, err := entrytext.Object(text)
+	if err == nil {
+		_, err = decode.Options{Weak: true, AnySpelling: true, OnlyKnown: true}.Into(&file, values)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("Failed to read the templated policies in %s: %w", path, err)
 	}
-	if len(file.All) == 0 {
-		return nil, fmt.Errorf(`%s has no block such as TemplatedPolicy "builtin/service" { Name = "api" }`, path)
-	}
-	for _, t := range file.All {
-		one := templated{TemplateName: t.Template, Datacenters: t.Datacenters}
-		if t.Name != "" {
-			one.TemplateVariables = &ruleVariables{t.Name}
+	for _, block := range file.TemplatedPolicy {
+		for _, template := range slices.Sorted(maps.Keys(block)) {
+			if len(block[template]) == 0 { // JSON's {} counts as an empty list
+				out = append(out, templated{TemplateName: template})
+			}
+			for _, s := range block[template] {
+				one := templated{TemplateName: template, Datacenters: s.Datacenters}
+				if s.Name != "" {
+					one.TemplateVariables = &ruleVariables{s.Name}
+				}
+				out = append(out, one)
+			}
 		}
-		out = append(out, one)
+	}
+	if len(out) == 0 {
+		return nil, fmt.Errorf(`%s has no block such as TemplatedPolicy "builtin/service" { Name = "api" }`, path)
 	}
 	return out, nil
 }

@@ -35,12 +35,16 @@ func (c *call) content(arg string) (string, error) {
 
 // rules are those of a policy: an argument, or the text of a file.
 func (c *call) rules(arg string) (string, error) {
-	text, err := c.content(arg)
-	if err != nil || text == arg {
-		return text, err
+	file, isFile := strings.CutPrefix(arg, "@")
+	if !isFile && arg != "-" {
+		return arg, nil
+	}
+	text, err := c.document(file)
+	if err != nil {
+		return "", err
 	}
 	text, err = entrytext.Rules(text)
-	return text, in(strings.TrimPrefix(arg, "@"), err)
+	return text, in(file, err)
 }
 
 // in names the file that an error is about, unless it is standard input.

@@ -17,6 +17,7 @@ import (
 	"concord/agent/cli/client"
 	"concord/agent/internal/keyname"
 	"concord/catalog/acl"
+	"concord/internal/text/usertext"
 )
 
 // kvVerbs: https://developer.hashicorp.com/consul/commands/kv
@@ -277,7 +278,10 @@ func (c *call) valueToPut(encoded bool) ([]byte, error) {
 	if err != nil || !encoded {
 		return value, err
 	}
-	if value, err = base64.StdEncoding.DecodeString(strings.TrimSpace(string(value))); err != nil {
+	if value, err = usertext.Decode(value); err == nil {
+		value, err = base64.StdEncoding.DecodeString(strings.TrimSpace(string(value)))
+	}
+	if err != nil {
 		return nil, fmt.Errorf("Error! Cannot base 64 decode data: %w", err)
 	}
 	return value, nil
