@@ -219,6 +219,7 @@ func TestJSONInAnotherEncodingLoadsWithAWarning(t *testing.T) {
 func TestWhereFilesAreWrong(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
+		"":                            "line 1: the file is empty",
 		"{\n\"node_name\": }":         "line 2: invalid character '}'",
 		"{\n\n\"colour\": 1}":         `line 3: json: unknown field "colour"`,
 		"{\"node_name\": \n\n 7}":     "line 3: json: cannot unmarshal number",

@@ -153,7 +153,9 @@ func (c *Config) merge(data []byte) error {
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
-	if err := d.Decode(c); err != nil {
+	if err := d.Decode(c); err == io.EOF {
+		return errors.New("the file is empty")
+	} else if err != nil {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
