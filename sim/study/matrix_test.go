@@ -130,6 +130,7 @@ func TestAMatrixIsReadAsItsWordsSay(t *testing.T) {
 		}
 	}
 	reads(t, three(time.Microsecond, 0), "from,a (µs),b (µs),c (µs)\n"+grid, "from,a,b,c\n,us,us,us\n"+grid)
+	reads(t, three(time.Microsecond, withinRegion), "from,to,us\na,a,\na,b,60\na,c,80\nb,c,140\n")
 	reads(t, three(ms/2, 0), "RTT in ms\n0 60 80\n60 0 140\n80 140 0", "# one way\nRTT,a,b,c\n"+grid)
 	for _, note := range []string{"one probe every 10 seconds", "rounded to microseconds", "region(s) of 10 Mbit/s",
 		"Latency (US)", "ask us", "one way, from ping", "ms, converted from microseconds", "with microsecond resolution"} {
@@ -198,6 +199,7 @@ func TestBadMatricesAreRefused(t *testing.T) {
 		"from,to,ms\na,b,60\na,c,80\n":               `from "b" to "c": the latency is missing`,
 		"from,to,ms\na,b,60\na,b,61\n":               "two rows go",
 		"from,to,ms\na,b,60\na,c,slow\nb,c,3\n":      `"slow" is no latency`,
+		"from,to,ms\na,b,>200\nb,a,60\n":             `">200" is no latency`,
 		"from,to,latency,unit\na,b,1,s\n":            "keep three columns",
 		"from,to,min,max\na,b,1,2\na,c,1,2\nb,c,1,2": "keep three columns",
 	} {

@@ -128,7 +128,7 @@ func (s *sheet) cutTitles(rows [][]string) [][]string {
 			continue
 		}
 		named := start >= 0 && hasName(filled(rows[start]), filled(row)[0])
-		if start >= 0 && (named || isUnits(row) || slices.ContainsFunc(row, isLatency)) {
+		if start >= 0 && (named || namesPairs(rows[start]) || isUnits(row) || slices.ContainsFunc(row, isLatency)) {
 			break
 		}
 		start = i
@@ -142,6 +142,11 @@ func (s *sheet) cutTitles(rows [][]string) [][]string {
 		s.note(row)
 	}
 	return rows[max(start, 0):]
+}
+
+// namesPairs tells whether a row is the header of a list of pairs.
+func namesPairs(row []string) bool {
+	return slices.ContainsFunc(row, fromColumn.MatchString) && slices.ContainsFunc(row, toColumn.MatchString)
 }
 
 // isUnits tells whether a row has the same unit below each region.
@@ -160,7 +165,7 @@ func (s *sheet) cutNotes(rows [][]string) (table, lone [][]string) {
 	for i, row := range rows {
 		cells := filled(row)
 		switch named := i > 0 && hasName(filled(rows[0]), cells[0]); {
-		case i == 0:
+		case i == 0, namesPairs(rows[0]) && len(row) == len(rows[0]) && len(cells) > 1:
 		case len(cells) == 1 && named:
 			lone = append(lone, cells)
 			continue
