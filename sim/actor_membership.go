@@ -17,7 +17,7 @@ type crashScenario struct {
 func scenarios(w *World) []actor {
 	switch {
 	case w != w.worlds[0]:
-	case w.Options.Seed%4 == 0:
+	case w.Options.Seed%4 == 0 && w.Options.Servers+w.Options.Agents > 1:
 		return []actor{crashScenario{w: w}}
 	case w.Options.Seed%4 == 2 && w.Options.Agents > 0:
 		return []actor{leaveScenario{w: w}}

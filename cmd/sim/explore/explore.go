@@ -192,7 +192,7 @@ func (c *command) play() (code int, err error) {
 }
 
 // badScript is what an interpreter prints about a mistake in the script itself.
-var badScript = regexp.MustCompile(`(?m)^(unknown command|error: bad variant:) .*`)
+var badScript = regexp.MustCompile(`(?m)^(unknown command|error: bad variant:|error: a trace begins) .*`)
 
 // searchAll stops at the first violation.
 func (c *command) searchAll() (int, error) {

@@ -34,6 +34,7 @@ func TestCommand(t *testing.T) {
 		{[]string{file("# a comment\n@cluster a\n----\n")}, 0, "no property was violated"},
 		{[]string{file("@cluster a\nweak a\n----\n")}, 2, `trace.txt: unknown command "weak"`},
 		{[]string{file("\ufeff@cluster a\r\n----\r\nok\r\n\r\nlogs\r\n----\r\n")}, 0, "a from 1: 1"},
+		{[]string{file("@pool suspicion=0\n----\n")}, 2, "trace.txt: error: a trace begins with @pool"},
 		{[]string{file("no trace")}, 2, "is not a golden trace"},
 	} {
 		var out strings.Builder
