@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
+
 	"concord/agent/daemon/census"
 	"concord/agent/node"
 	"concord/swim"
@@ -68,17 +70,22 @@ func (a *Agent) findOlder(cfg *node.Config, pool census.Pool, retryJoin []string
 	peers := pool.Gossip.Swim.Peers
 	pool.Gossip.Swim.Peers, pool.Gossip.Swim.Former = nil, swim.Former{}
 	lists, err := pool.Lists(a.ctx, peers[:min(len(peers), maxAsked)])
-	if err == nil && !slices.ContainsFunc(lists, census.ShowsPool) { // names and cloud providers can take seconds
-		var more []*swim.Message
-		more, err = pool.Lists(a.ctx, a.seedsToAsk(retryJoin, wan))
-		lists = append(lists, more...)
+	if err != nil {
+		return err
 	}
+	ctx := a.ctx
+	if !wan && slices.ContainsFunc(lists, census.ShowsPool) { // names and cloud providers can take seconds
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, census.Grace)
+		defer cancel()
+	}
+	ofSeeds, err := pool.Lists(ctx, a.seedsToAsk(ctx, retryJoin, wan))
 	if err != nil {
 		return err
 	}
 	var older []*swim.Update
 	listed := map[string]bool{}
-	for _, list := range lists {
+	for _, list := range slices.Concat(lists, ofSeeds) {
 		for _, u := range cfg.OlderMembers(list, wan) {
 			if !listed[u.Name] {
 				listed[u.Name], older = true, append(older, u)
@@ -115,10 +122,10 @@ func (a *Agent) confirmOlder(cfg *node.Config, pool census.Pool, older []*swim.U
 }
 
 // seedsToAsk resolves the lines of retry_join. The join itself reports those that cannot be resolved.
-func (a *Agent) seedsToAsk(lines []string, wan bool) (seeds []swim.Peer) {
-	ctx, cancel := context.WithTimeout(a.ctx, census.Timeout)
+func (a *Agent) seedsToAsk(ctx context.Context, lines []string, wan bool) (seeds []swim.Peer) {
+	ctx, cancel := context.WithTimeout(ctx, census.Timeout)
 	defer cancel()
-	addrs, _ := a.resolve(ctx, a.discover(ctx, a.log, lines), a.poolPort(wan))
+	addrs, _ := a.resolve(ctx, a.discover(ctx, hclog.NewNullLogger(), lines), a.poolPort(wan))
 	for _, addr := range addrs[:min(len(addrs), maxAsked)] {
 		seeds = append(seeds, swim.Peer{Addr: addr})
 	}

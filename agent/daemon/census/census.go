@@ -17,8 +17,8 @@ import (
 const (
 	// Timeout is how long a census waits for an address that neither responds nor fails.
 	Timeout = 3 * time.Second
-	// grace is how long Lists still waits once it has the list of a pool. An agent that is away for long loses its sessions.
-	grace = 200 * time.Millisecond
+	// Grace is how long a census still waits once it has the list of a pool. An agent that is away for long loses its sessions.
+	Grace = 200 * time.Millisecond
 )
 
 // Pool says how to reach the members of a pool.
@@ -56,7 +56,7 @@ func (p Pool) Lists(ctx context.Context, peers []swim.Peer) (lists []*swim.Messa
 			return
 		}
 		if lists = append(lists, r.Reply); ShowsPool(r.Reply) {
-			time.AfterFunc(grace, cancel)
+			time.AfterFunc(Grace, cancel)
 		}
 	})
 	return lists, err

@@ -113,6 +113,17 @@ func TestAFirstStartSeesAnOlderDatacenter(t *testing.T) {
 	})
 }
 
+func TestAFirstStartSeesAnOlderDatacenterThatItIsAboutToJoin(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		one := w.NewCluster(Spec{Servers: 1}).runs("concord.6").Start()
+		a := w.NewCluster(Spec{Datacenter: "dc2", Prefix: "two-", Servers: 3}).runs("concord.7").Start().Servers[0]
+		a.ranBefore()
+		a.Config = append(a.Config, "retry_join_wan = "+addresses(one.Servers))
+		require.ErrorContains(w, a.TryStart(), `member "s1.dc1" at`)
+	})
+}
+
 func TestANewAgentStopsBeforeItJoinsAnOlderMember(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
