@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"concord/catalog/entry/entrytext"
 	"concord/internal/text/decode"
+	"concord/internal/text/hcltext"
 )
 
 // templateVerbs: https://developer.hashicorp.com/consul/commands/acl/templated-policy
@@ -47,36 +49,40 @@ func (c *call) templatesIn(path string) (out []templated, err error) {
 	if err != nil {
 		return nil, err
 	}
-	type settings struct {
-		Name        string
-		Datacenters []string
+	var file struct {
+		All []struct {
+			Template    string `hcl:",key"`
+			Name        string
+			Datacenters []string
+		} `hcl:"TemplatedPolicy"`
 	}
-	var file struct{ TemplatedPolicy []map[string][]settings }
-	values, err := entrytext.Object(text)
-	if err == nil {
-		_, err = decode.Options{Weak: true, AnySpelling: true, OnlyKnown: true}.Into(&file, values)
-	}
-	if err != nil {
+	if err := cmp.Or(checkTemplateKeys(text), hcltext.Decode(text, &file)); err != nil {
 		return nil, fmt.Errorf("Failed to read the templated policies in %s: %w", path, err)
 	}
-	for _, block := range file.TemplatedPolicy {
-		for _, template := range slices.Sorted(maps.Keys(block)) {
-			if len(block[template]) == 0 { // JSON's {} counts as an empty list
-				out = append(out, templated{TemplateName: template})
-			}
-			for _, s := range block[template] {
-				one := templated{TemplateName: template, Datacenters: s.Datacenters}
-				if s.Name != "" {
-					one.TemplateVariables = &ruleVariables{s.Name}
-				}
-				out = append(out, one)
-			}
-		}
-	}
-	if len(out) == 0 {
+	if len(file.All) == 0 {
 		return nil, fmt.Errorf(`%s has no block such as TemplatedPolicy "builtin/service" { Name = "api" }`, path)
 	}
+	for _, t := range file.All {
+		one := templated{TemplateName: t.Template, Datacenters: t.Datacenters}
+		if t.Name != "" {
+			one.TemplateVariables = &ruleVariables{t.Name}
+		}
+		out = append(out, one)
+	}
 	return out, nil
+}
+
+// checkTemplateKeys refuses unknown keys, which the library for HCL skips. A misspelt Datacenters would grant all of them.
+func checkTemplateKeys(text string) error {
+	values, err := entrytext.Object(text)
+	if err != nil {
+		return err
+	}
+	var known struct {
+		TemplatedPolicy []map[string][]struct{ Name, Datacenters any }
+	}
+	_, err = decode.Options{Weak: true, OnlyKnown: true}.Into(&known, values)
+	return err
 }
 
 // shownTemplate is a templated policy as the API has it.

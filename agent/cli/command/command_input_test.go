@@ -38,11 +38,11 @@ func TestAnEmptyFileGivesNoRulesAndNoSecret(t *testing.T) {
 func TestFilesOfTemplatedPolicies(t *testing.T) {
 	t.Parallel()
 	const command = "acl token create -templated-policy-file=FILE"
-	const both = `[{"TemplateName":"a","TemplateVariables":{"Name":"api"},"Datacenters":["dc2"]},{"TemplateName":"b"}]`
+	const both = `[{"TemplateName":"a","TemplateVariables":{"Name":"007"},"Datacenters":["dc2"]},{"TemplateName":"b"}]`
 	for _, text := range []string{
-		"TemplatedPolicy \"a\" { Name = \"api\", Datacenters = [\"dc2\"] }\nTemplatedPolicy \"b\" {}",
-		`{"TemplatedPolicy": {"a": {"name": "api", "datacenters": ["dc2"]}, "b": {}}}`,
-		`{"TemplatedPolicy": [{"a": [{"Name": "api", "Datacenters": ["dc2"]}]}, {"b": [{}]}]}`,
+		"TemplatedPolicy \"a\" { Name = 007, Datacenters = [\"dc2\"] }\nTemplatedPolicy \"b\" {}",
+		`{"TemplatedPolicy": {"a": {"name": "007", "datacenters": ["dc2"]}, "b": {}}}`,
+		`{"TemplatedPolicy": [{"a": [{"Name": "007", "Datacenters": ["dc2"]}]}, {"b": [{}]}]}`,
 	} {
 		a := &agent{answers: map[string]string{"PUT /v1/acl/token": "{}"}}
 		code, errs := runOnFile(t, a, text, command)
