@@ -3,6 +3,7 @@ package usertext
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -47,7 +48,8 @@ func Decode(file []byte) ([]byte, error) {
 	return text, nil
 }
 
-var stringOrCR = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|\r\n?`)
+// findCR also finds strings, which may have a CR, and comments, which may have a quote.
+var findCR = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|(?:#|//)[^\r\n]*|\r\n?`)
 
 // endLinesAtCR turns a lone CR into LF, because a comment would hide the lines after it. Beside LFs, a CR in a string stays.
 func endLinesAtCR(text []byte) []byte {
@@ -57,8 +59,8 @@ func endLinesAtCR(text []byte) []byte {
 	case !bytes.Contains(text, []byte("\n")):
 		return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
-	return stringOrCR.ReplaceAllFunc(text, func(found []byte) []byte {
-		if len(found) == 1 {
+	return findCR.ReplaceAllFunc(text, func(found []byte) []byte {
+		if string(found) == "\r" {
 			return []byte("\n")
 		}
 		return found
@@ -76,4 +78,26 @@ func ReadFile(path string) ([]byte, error) {
 		err = fmt.Errorf("%s: %w", path, err)
 	}
 	return text, err
+}
+
+// ReadPEM is ReadFile for certificates and keys. The comments around their blocks may have any encoding.
+func ReadPEM(path string) ([]byte, error) {
+	text, err := ReadFile(path)
+	if bytes.Contains(text, []byte("-----BEGIN ")) {
+		return text, nil
+	}
+	return text, err
+}
+
+// ReadKeyPair is tls.LoadX509KeyPair with ReadPEM.
+func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := ReadPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := ReadPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
