@@ -248,6 +248,7 @@ func TestOtherDatacenterWaitsForAStoppedServer(t *testing.T) {
 		far := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Primary: c}).Servers[0]
 		awaitAlive(wanPool, 4, far)
 		each(c.Servers, (*Agent).Crash)
+		time.Sleep(time.Second) // Gossip that is still under way would tell the empty servers to wait for the stopped one.
 		empty := c.Servers[1:]
 		for _, s := range empty {
 			require.NoError(w, os.RemoveAll(s.DataDir))
