@@ -89,6 +89,8 @@ type conn struct {
 	// allowed is how long it may be that.
 	allowed atomic.Int64
 	idle    atomic.Bool
+	// used tells that the header of a request has come.
+	used atomic.Bool
 	// reading tells that the server reads a body. It may have to write that it waits, and the client has yet to send the
 	// body.
 	reading atomic.Bool
@@ -167,6 +169,18 @@ func (cs *conns) endSilent() {
 			if c.silent(cs.timeoutOf(c, mine)) && !c.useWholeBuffer() {
 				_ = c.Conn.Close() // net/http notices, and frees its place
 			}
+		}
+	}
+}
+
+// endUnused closes the connections that have brought no request. At its shutdown net/http waits for them, although it
+// would not serve their requests.
+func (cs *conns) endUnused() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for c := range cs.active {
+		if !c.used.Load() {
+			_ = c.Conn.Close()
 		}
 	}
 }
@@ -307,9 +321,13 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	return c.Conn.SetReadDeadline(t)
 }
 
-// changed takes note of a connection that waits for its next request.
+// changed takes note of a connection that has brought a request, or waits for its next request.
 func changed(c net.Conn, state http.ConnState) {
-	if c := under(c); c != nil && state == http.StateIdle {
+	switch c := under(c); {
+	case c == nil:
+	case state == http.StateActive:
+		c.used.Store(true)
+	case state == http.StateIdle:
 		c.marks.begun.Store(0)
 		c.startDeadline(c.of.idle)
 		c.idle.Store(true)

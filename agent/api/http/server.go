@@ -154,6 +154,7 @@ func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
 	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
+	s.conns.endUnused()
 	return nil
 }
 

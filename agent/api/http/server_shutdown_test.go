@@ -68,3 +68,14 @@ func TestClientsGetAnAnswerAtTheEnd(t *testing.T) {
 	require.Equal(t, http.StatusOK, writes())
 	require.NoError(t, <-closed)
 }
+
+// Browsers and pools of connections open spare ones. net/http would wait five seconds for their first requests.
+func TestAnUnusedConnectionDoesNotDelayClose(t *testing.T) {
+	t.Parallel()
+	s, addr := listen(t, Config{}, &lockFake{}, unhurried)
+	client(t, addr, "")
+	require.Equal(t, http.StatusOK, status1(t, client(t, addr, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")), "both are accepted")
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+	defer cancel()
+	require.NoError(t, s.Close(ctx))
+}
