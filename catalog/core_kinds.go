@@ -84,6 +84,7 @@ var commands = numbered("command", []Command{
 
 	SinceReplacements: nil, // EndTokens.ExpiredBy and TendHistory.Limit
 	SinceOwners:       nil, // no field: it changes which commands are permitted, and what a revert skips
+	SinceBorders:      nil, // no field: it changes which commands are permitted
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -100,6 +101,9 @@ const SinceReplacements = 60
 
 // SinceOwners is known to the servers that ask for the permission of every record that a command changes.
 const SinceOwners = 61
+
+// SinceBorders is known to the servers that ask for mesh:write before a write moves the cluster's border.
+const SinceBorders = 62
 
 // sinceEndedKeys is known to the servers whose revert of a prefix skips the keys that ended with their sessions.
 const sinceEndedKeys = SinceOwners

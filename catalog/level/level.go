@@ -18,13 +18,14 @@ const (
 	Concord4 = 59
 	Concord5 = 60
 	Concord7 = 61
+	Concord8 = 62
 
 	// Oldest is that of stored data without a mark. It never changes, because old log entries are applied at it.
 	Oldest = Concord1
 	// Required is that of the oldest release whose agents can be in a cluster with ours.
 	Required = Concord7
 	// Newest is that of this release.
-	Newest = Concord7
+	Newest = Concord8
 )
 
 // Release is what a release can read.
@@ -48,7 +49,7 @@ var releases = []Release{
 	{Name: "concord.5", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.6", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.7", Level: Concord7, Query: 60, Answer: 48, Procedure: 33},
-	{Name: "concord.8", Level: Concord7, Query: 60, Answer: 48, Procedure: 33},
+	{Name: "concord.8", Level: Concord8, Query: 60, Answer: 48, Procedure: 33},
 }
 
 func span(first, last byte) (all []byte) {
