@@ -255,10 +255,8 @@ func register(fs *flag.FlagSet) func(*call) error {
 		if i.name == "" && len(c.args) == 0 {
 			return badUsage("Service registration requires at least one argument or flags.")
 		}
-		if i.name == "" {
-			for _, f := range c.given {
-				c.warnOfIgnored("with a file: set it in the file", f.Name)
-			}
+		if i.name == "" && len(c.given) > 0 {
+			return fmt.Errorf("Cannot specify -%s with a file: set it in the file", c.given[0].Name)
 		}
 		defs, err := c.definitions()
 		if err == nil && i.name != "" {

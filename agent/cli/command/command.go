@@ -158,6 +158,10 @@ func (r *runner) Run(args []string) int {
 		r.ui.Error(fmt.Sprintf("Too many arguments (expected 0, got %d)", fs.NArg()))
 		return 1
 	}
+	if err := lateFlag(fs); err != nil && r.v.lenient {
+		r.ui.Error(err.Error())
+		return 1
+	}
 	api, err := client.New(f.http)
 	if err != nil && !r.v.gossip && !r.v.offline {
 		r.ui.Error("Error connecting to Consul agent: " + err.Error())
@@ -165,9 +169,6 @@ func (r *runner) Run(args []string) int {
 	}
 	c := &call{args: fs.Args(), given: ownFlags(fs), api: api, http: f.http, rpc: f.rpc, ui: r.ui, stdin: r.stdin,
 		usage: r.usage()}
-	if r.v.lenient {
-		c.warnOfLateFlags(fs)
-	}
 	err = run(c)
 	var code exit
 	var wrong *usageError

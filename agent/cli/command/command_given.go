@@ -2,12 +2,14 @@ package command
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 )
 
-// A flag that has no effect gets a warning and not an error, because released scripts may pass it.
+// A flag without an effect is refused if the command would do more, or something else, than the user has asked for. Any
+// other such flag gets a warning.
 
 // gave tells whether the user has set a flag, even to an empty value.
 func (c *call) gave(name string) bool {
@@ -23,6 +25,15 @@ func ownFlags(fs *flag.FlagSet) (given []*flag.Flag) {
 		}
 	})
 	return given
+}
+
+// needs refuses a flag that restricts a write, but only together with one of some switches. A script that sets a switch
+// to false has made its choice.
+func (c *call) needs(name string, switches ...string) error {
+	if !c.gave(name) || slices.ContainsFunc(switches, c.gave) {
+		return nil
+	}
+	return fmt.Errorf("Cannot specify -%s without -%s!", name, strings.Join(switches, " or -"))
 }
 
 // warnOfIgnored names those of some flags that the user has set. why continues the sentence "-FLAG has no effect".
@@ -45,13 +56,14 @@ func (c *call) warnOfEmpty(clearing ...string) {
 	}
 }
 
-// warnOfLateFlags names the flags behind an argument that the verb ignores. Parsing has stopped before them. Their
-// values may be secrets.
-func (c *call) warnOfLateFlags(fs *flag.FlagSet) {
-	for _, arg := range c.args {
+// lateFlag finds a flag behind an argument that the verb ignores. Parsing has stopped before it. Its value may be a secret.
+func lateFlag(fs *flag.FlagSet) error {
+	for _, arg := range fs.Args() {
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if strings.HasPrefix(arg, "-") && fs.Lookup(name) != nil {
-			c.ui.Warn("Warning: -" + name + " has no effect after an argument: remove that argument.")
+			return fmt.Errorf("Cannot specify -%s after an argument: remove that argument, or put it into the quotes of "+
+				"the value before it", name)
 		}
 	}
+	return nil
 }

@@ -13,10 +13,11 @@ func TestWhatTheUserGaveCounts(t *testing.T) {
 	const policy, rule = " /v1/acl/policy/" + id, " /v1/acl/binding-rule/" + id
 	const erased = "^Warning: the selector was erased, so this rule now matches every login.*former value: s\n$"
 	answers := map[string]string{"DELETE /v1/config/mesh/mesh": "true", "GET" + rule: oneRule, "PUT" + rule: oneRule,
-		"GET" + policy: `{"Description":"d","Rules":"# old"}`, "PUT" + policy: "{}"}
+		"PUT /v1/kv/k": "true", "GET" + policy: `{"Description":"d","Rules":"# old"}`, "PUT" + policy: "{}"}
 	for _, c := range []struct{ args, asked, warning string }{
 		{remove + "-modify-index=7", `mesh\?cas=7$`, "^$"},
-		{remove + "stray -modify-index=7", "mesh$", "-modify-index has no effect after an argument"},
+		{remove + "-modify-index=7 stray", `mesh\?cas=7$`, "^$"},
+		{"kv put -cas=false -modify-index=7 -acquire=false -session=s k v", "/v1/kv/k v$", "^$"},
 		{"acl policy update -rules= -id=" + id, `"Description":"d","Datacenters"`, "^$"},
 		{"acl binding-rule update -selector= -id=" + id, `"Selector":""`, erased},
 		{"acl binding-rule update -no-merge -bind-name=r -id=" + id, `"Selector":""`, erased},
@@ -28,6 +29,28 @@ func TestWhatTheUserGaveCounts(t *testing.T) {
 		require.Zero(t, code, errs)
 		require.Regexp(t, c.asked, a.asked[len(a.asked)-1], c.args)
 		require.Regexp(t, c.warning, errs, c.args)
+	}
+}
+
+func TestAFlagThatRestrictsIsNeverDropped(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"kv put -modify-index=7 k v":                               "-modify-index without -cas",
+		"kv put -modify-index=0 k v":                               "-modify-index without -cas",
+		"kv put -session=s k v":                                    "-session without -acquire or -release",
+		"config write -modify-index=7 -":                           "-modify-index without -cas",
+		"config delete -kind=mesh -name=mesh a -modify-index=7":    "-modify-index after an argument",
+		"acl token create -description for a day -expires-ttl 24h": "-expires-ttl after an argument",
+		"reload now -http-addr=127.0.0.2:1":                        "-http-addr after an argument",
+		"services register -port=1 web.json":                       "-port with a file",
+		"tls ca create -additional-name-constraint=a":              "without -name-constraint",
+		"intention create -deny -file -":                           "contradicts -allow or -deny",
+	} {
+		a := &agent{}
+		code, _, errs := run(t, a, `{"SourceName":"a","DestinationName":"b","Action":"allow"}`, strings.Fields(args)...)
+		require.Equal(t, 1, code, args)
+		require.Contains(t, errs, want, args)
+		require.Empty(t, a.asked, args)
 	}
 }
 

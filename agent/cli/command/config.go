@@ -48,13 +48,6 @@ func (f *condition) query() url.Values {
 	return url.Values{"cas": {strconv.FormatUint(f.index, 10)}}
 }
 
-// warnOfIndex says so if a write ignores -modify-index, as it does in Consul.
-func (c *call) warnOfIndex(cas bool) {
-	if !cas {
-		c.warnOfIgnored("without -cas, so this change is unconditional", "modify-index")
-	}
-}
-
 func writeConfig(fs *flag.FlagSet) func(*call) error {
 	var f condition
 	f.flags(fs, "With -cas: the expected ModifyIndex.")
@@ -62,12 +55,14 @@ func writeConfig(fs *flag.FlagSet) func(*call) error {
 		if len(c.args) != 1 {
 			return errors.New("Must provide exactly one positional argument to specify the config entry to write")
 		}
+		if err := c.needs("modify-index", "cas"); err != nil {
+			return err
+		}
 		e, err := readEntry(c, c.args[0])
 		if err != nil {
 			return err
 		}
 		name := e.ID().Kind + "/" + entry.Name(e)
-		c.warnOfIndex(f.cas)
 		reportHistory := c.watchEntry(e.ID().Kind)
 		done, err := c.api.Do(http.MethodPut, "/v1/config", f.query(), e)
 		if err != nil {
@@ -185,8 +180,9 @@ func deleteConfig(fs *flag.FlagSet) func(*call) error {
 		if only.cas && only.index == 0 {
 			return errors.New("Must specify a -modify-index greater than 0 with -cas")
 		}
-		only.cas = only.cas || only.index > 0
-		c.warnOfIndex(only.cas)
+		if only.cas = only.cas || only.index > 0; !only.cas {
+			c.warnOfIgnored("when it is 0", "modify-index")
+		}
 		reportHistory := c.watchEntry(f.kind)
 		done, err := c.api.Do(http.MethodDelete, f.path(), only.query(), nil)
 		if err != nil {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -230,8 +231,8 @@ func kvPut(fs *flag.FlagSet) func(*call) error {
 		if (*acquire || *release) && *session == "" {
 			return badUsage("Error! Missing -session (required with -acquire and -release)")
 		}
-		if c.warnOfIndex(*cas); !*acquire && !*release {
-			c.warnOfIgnored("without -acquire or -release, so this write needs no lock", "session")
+		if err := cmp.Or(c.needs("modify-index", "cas"), c.needs("session", "acquire", "release")); err != nil {
+			return err
 		}
 		value, err := c.valueToPut(*encoded)
 		if err != nil {
@@ -318,8 +319,9 @@ func kvDelete(fs *flag.FlagSet) func(*call) error {
 			return badUsage("Cannot specify both -cas and -recurse!")
 		case *modifyIndex > 0 && !*cas:
 			return badUsage("Cannot specify -modify-index without -cas!")
+		case !*cas:
+			c.warnOfIgnored("when it is 0", "modify-index")
 		}
-		c.warnOfIndex(*cas)
 		key, query := c.args[0], url.Values{}
 		if short, slash := strings.CutPrefix(key, "/"); slash {
 			stored, err := c.isStored(key, *recurse)

@@ -117,11 +117,14 @@ func createIntention(fs *flag.FlagSet) func(*call) error {
 		}
 		var list []*intention
 		if *fromFiles {
-			c.warnOfIgnored("with -file: set it in the file", "allow", "deny", "meta")
+			c.warnOfIgnored("with -file: set it in the file", "meta")
 			for _, file := range c.args {
 				i, err := c.intentionIn(file)
 				if err != nil {
 					return fmt.Errorf("Error: %w", err)
+				}
+				if *allow && i.Action != "allow" || *deny && i.Action != "deny" {
+					return fmt.Errorf("Error: %w", in(file, errors.New("its Action contradicts -allow or -deny")))
 				}
 				list = append(list, i)
 			}

@@ -46,8 +46,8 @@ func createAuthority(fs *flag.FlagSet) func(*call) error {
 		root := ca.Root{CommonName: *name, URI: &url.URL{Scheme: "spiffe", Host: host}, Valid: time.Duration(*days) * ca.Day}
 		if *bound {
 			root.Only = append(more, *domain, "localhost")
-		} else {
-			c.warnOfIgnored("without -name-constraint, so this CA can sign for any name", "additional-name-constraint")
+		} else if err := c.needs("additional-name-constraint", "name-constraint"); err != nil {
+			return err
 		}
 		files := pairOf(*domain + "-agent-ca")
 		if err := files.free(); err != nil {

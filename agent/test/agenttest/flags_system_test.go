@@ -87,6 +87,7 @@ func (s *flagStage) writeFiles() {
 		"templates.hcl":   `TemplatedPolicy "builtin/service" { Name = "new" }`,
 		"web.json":        `{"Kind":"service-defaults","Name":"web","Protocol":"grpc"}`,
 		"intention.json":  `{"SourceName":"a","DestinationName":"b","Action":"allow"}`,
+		"denial.json":     `{"SourceName":"a","DestinationName":"b","Action":"deny"}`,
 		"service.json":    `{"service":{"name":"a"}}`,
 		"ca.json":         `{"Provider":"consul","Config":{"LeafCertTTL":"73h"}}`,
 	} {

@@ -968,6 +968,14 @@
   reason: it would stop *this* agent, write a wrong value, send the token unencrypted, or do nothing
   checked: Nomad runs `connect envoy` with flags only, and sets CONSUL_HTTP_SSL to true or false
 
+- id: dropped-flag
+  section: Commands and configuration
+  subject: '`-modify-index` without `-cas`; `-session` without `-acquire` or `-release`; `-additional-name-constraint` without `-name-constraint`; a flag that a file of `services register` or `intention create` would override; a flag after a surplus argument'
+  consul: the flag is ignored
+  concord: refused
+  reason: the write would lose its condition, or a token its expiry
+  checked: Nomad runs `connect envoy` with flags only, and the other four run no command
+
 - id: kv-delete-without-key
   section: Commands and configuration
   subject: '`kv delete -recurse` without a key'
