@@ -27,12 +27,7 @@ func withImageDirectories(args []string) (out, warnings []string) {
 	all := func() []string { return slices.Concat(args[:at], flags, args[at:]) }
 	former := config.DataDir(args)
 	if dir := os.Getenv("CONSUL_CONFIG_DIR"); dir != "" {
-		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-			warnings = append(warnings, fmt.Sprintf("CONSUL_CONFIG_DIR names %s, which does not exist, so no "+
-				"configuration is read from there: mount the directory, or unset the variable", dir))
-		} else {
-			flags = append(flags, "-config-dir="+dir)
-		}
+		flags = append(flags, "-config-dir="+dir)
 	}
 	if dir := os.Getenv("CONSUL_DATA_DIR"); dir != "" {
 		flags = append(flags, "-data-dir="+dir)

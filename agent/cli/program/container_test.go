@@ -110,7 +110,6 @@ func TestContainerDirectories(t *testing.T) {
 		"data at a file's dir": {files: files{"config/a.hcl": elsewhere, "other/node-id": ""}, dataDir: "@/data", wantDir: "other", warning: kept},
 		"newly read data_dir":  {files: files{"other/a.hcl": elsewhere, "data/node-id": ""}, configDir: "@/other", wantDir: "data", warning: kept},
 		"in memory":            {files: files{"data/node-id": ""}, dataDir: "@/other", flag: "-dev"},
-		"missing config dir":   {configDir: "@/none", wantDir: "data", warning: "does not exist"},
 		"both config dirs": {files: files{"config/z.hcl": `node_name = "a", data_dir = "@/data/c"`, "other/a.hcl": `node_name = "b"`},
 			configDir: "@/other", wantDir: "data/c", wantNode: "b"},
 		"the usual config dir": {files: files{"config/a.hcl": `service { name = "web" }`}, configDir: "@/config/", wantDir: "data"},
@@ -139,6 +138,17 @@ func TestContainerDirectories(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The directory may have had the settings that turn ACLs and TLS on.
+func TestMissingConfigDirOfTheImageStopsTheAgent(t *testing.T) {
+	missing := filepath.Join(image(t, nil), "none")
+	t.Setenv("CONSUL_CONFIG_DIR", missing)
+	args, err := inContainer([]string{"agent", "-bind=127.0.0.1"})
+	require.NoError(t, err)
+	args, _ = withImageDirectories(args[1:])
+	_, _, err = config.Load(args)
+	require.ErrorContains(t, err, missing)
 }
 
 func TestAddressForTheHealthCheck(t *testing.T) {
