@@ -74,7 +74,7 @@ func (e *History) check() error {
 }
 
 // PrefixMistake says why a prefix probably does not match what its author means; empty: it looks right. Names may have
-// any character, so none of these can be refused.
+// any character, so only the stored names can decide.
 func PrefixMistake(prefix string) string {
 	switch {
 	case strings.ContainsAny(prefix, ",;") || strings.Contains(strings.TrimSpace(prefix), "/ "):

@@ -8,7 +8,7 @@ import (
 )
 
 // Earlier releases have stored such entries, so they stay valid.
-func TestNearMissesOfExclusionsAreAcceptedWithAWarning(t *testing.T) {
+func TestNearMissesOfExclusionsStayValid(t *testing.T) {
 	t.Parallel()
 	for prefix, want := range map[string]string{"secrets/*": "no pattern", "*/password": "no pattern",
 		"apps/+/db": "no pattern", "^secrets/": "no pattern", "secrets/.*": "no pattern", "{a}/": "no pattern",
@@ -16,7 +16,7 @@ func TestNearMissesOfExclusionsAreAcceptedWithAWarning(t *testing.T) {
 		"secrets/": "", "c++/": "", "my keys/": "", "": ""} {
 		e := &History{Head: Head{Kind: KindHistory}, ExcludePrefixes: []string{"vault/", prefix}}
 		require.NoError(t, Finish(e))
-		got := strings.Join(Warnings(e), " ")
+		got := strings.Join(ExclusionMistakes(e.ExcludePrefixes), " ")
 		require.Contains(t, got, want, prefix)
 		require.Equal(t, want == "", got == "", prefix)
 	}

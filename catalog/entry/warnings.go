@@ -7,9 +7,6 @@ func Warnings(e Entry) (all []string) {
 	if why := Idle(e); why != "" {
 		all = append(all, why)
 	}
-	if h, ok := e.(*History); ok {
-		all = append(all, ExclusionMistakes(h.ExcludePrefixes)...)
-	}
 	if limit, ok := e.(*RequestLimit); ok {
 		limit.eachRate(func(category, name string, rate *float64) {
 			if *rate == 0 {

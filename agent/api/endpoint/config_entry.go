@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"net/http"
+	"net/url"
 	"reflect"
 	"strings"
 
@@ -85,6 +86,9 @@ func writeConfig(q *request) (any, error) {
 	if err := q.checkForProxies(fields); err != nil {
 		return nil, BadRequest("%v", err)
 	}
+	if err := q.checkExclusions(fields); err != nil {
+		return nil, err
+	}
 	written, err := q.writeEntry(e)
 	if written == true {
 		q.logWarnings(fields)
@@ -98,13 +102,28 @@ func (q *request) logWarnings(e entry.Entry) {
 		q.api.limited.Hint(hclog.Warn, "idle fields", "agent.http: A field of a config entry has no effect",
 			"kind", e.ID().Kind, "name", Truncate(entry.Name(e)), "warning", Truncate(warning))
 	}
-	if h, ok := e.(*entry.History); ok {
-		for _, mistake := range entry.ExclusionMistakes(h.ExcludePrefixes) {
-			q.api.limited.Hint(hclog.Warn, "exclusions",
-				"agent.http: The history config entry may not exclude what it should",
-				"warning", Truncate(mistake))
+}
+
+// checkExclusions refuses a prefix that looks like a pattern or a list, unless a key begins with exactly its characters.
+// The history would keep the secrets that its author wants out of it.
+func (q *request) checkExclusions(e entry.Entry) error {
+	h, ok := e.(*entry.History)
+	if !ok || h.Enabled != nil && !*h.Enabled {
+		return nil
+	}
+	for _, prefix := range h.ExcludePrefixes {
+		why := entry.PrefixMistake(prefix)
+		if why == "" {
+			continue
+		}
+		if found, err := q.isStored(url.PathEscape(prefix), true); err != nil {
+			return err
+		} else if !found {
+			return BadRequest("ExcludePrefixes has %q, and no key that the token may list begins with these characters. %s",
+				Truncate(prefix), why)
 		}
 	}
+	return nil
 }
 
 // storable folds an entry, unless it is too large. That is much cheaper to find out than whether proxies can use it.

@@ -78,8 +78,13 @@ func TestNearMissesOfPrefixesAreNamed(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := w.Cluster(Spec{Servers: 1}).Servers[0]
-		require.Contains(w, a.writeEntry(`{"Kind":"history","ExcludePrefixes":["vault/","app/secrets/*"]}`), "no pattern")
-		require.Contains(w, a.Log(), "may not exclude what it should")
+		const pattern = `{"Kind":"history","ExcludePrefixes":["vault/","app/secrets/*"]}`
+		refused := a.Try("PUT", "/v1/config", pattern)
+		require.Equal(w, 400, refused.Status)
+		require.Contains(w, refused.Body, "no pattern")
+		a.Put("/v1/kv/app/secrets/*/all", "a name may have a star")
+		a.writeEntry(pattern)
+		require.False(w, a.recordsValuesOf("app/secrets/*/db"))
 		require.True(w, a.recordsValuesOf("app/secrets/db"))
 		require.Contains(w, a.run("history", "purge", "app/secrets/*"), "pass -recurse")
 		out, _ := a.CLI("doctor")
