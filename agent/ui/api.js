@@ -39,7 +39,11 @@ export function login(secret) {
   dispatchEvent(new Event("concord-login"));
 }
 
-/** headers asks for all fields, and has the token if there is one. @returns {Record<string, string>} */
+/**
+ * headers asks for all fields, and has the token if there is one. Behind a proxy that changes Host, the agent also
+ * tells by X-Concord-Fields that a write comes from this page: a page of another site cannot send that header.
+ * @returns {Record<string, string>}
+ */
 export const headers = () => ({ "X-Concord-Fields": "all", ...(token() && { "X-Consul-Token": token() }) });
 
 /** within adds the datacenter to a path. @param {string} path @param {string} dc */

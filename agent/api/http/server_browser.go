@@ -16,8 +16,8 @@ import (
 //   - a page's own name is made to lead to the agent after the page was loaded (DNS rebinding). For the browser the
 //     agent is then the page's own server, and only the name in Host is strange.
 //
-// Programs are not concerned: any name may lead to an agent. Nor are proxies, which have a port and checks of their
-// own.
+// Programs are not concerned: any name may lead to an agent. Behind a proxy only the first way is checked, because only
+// the proxy knows its names.
 type guard struct {
 	// allowed is Access-Control-Allow-Origin of the configured headers: a page that the operator lets in, "*" for all.
 	allowed string
@@ -81,7 +81,7 @@ func isBrowser(h http.Header) bool {
 		slices.ContainsFunc(h["User-Agent"], func(agent string) bool { return strings.Contains(agent, "Gecko") })
 }
 
-// seeProxies points to the whole configuration, because a forwarding header beside a remedy lets other sites write.
+// seeProxies points to the whole configuration.
 const seeProxies = ` (see "Behind a reverse proxy" in docs/ui/README.md)`
 
 // check tells why a request is refused; nil if it is not.
@@ -90,30 +90,43 @@ func (g *guard) check(r *http.Request) error {
 	if !isBrowser(h) {
 		return nil
 	}
-	if g.allowed != "" && (g.allowed == "*" || g.allowed == h.Get("Origin") || g.allowed == "http://"+r.Host) {
+	if g.allowed != "" && (g.allowed == "*" || g.allowed == h.Get("Origin")) {
 		return nil
 	}
-	if g.rebound(r) {
+	if g.rebound(r) && g.allowed != "http://"+r.Host {
 		return fmt.Errorf("Browser requests for the host %q are refused, to prevent DNS rebinding: use the agent's "+
 			"IP address or localhost, "+
 			"or allow the origin with Access-Control-Allow-Origin in http_config.response_headers. "+
 			`A reverse proxy that serves only its own name can add a header, in nginx with `+
 			`"proxy_set_header Sec-Fetch-Mode cors;"%s%s`, r.Host, seeProxies, forPrograms(h))
 	}
-	// A page can add these to a request to another server only if that server allows it.
-	for _, byProxies := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip",
-		"Forwarded", "Via"} {
-		if h[byProxies] != nil {
-			return nil
-		}
-	}
-	if err := g.origins.Check(r); err != nil {
+	if err := g.origins.Check(r); err != nil && (h["Sec-Fetch-Site"] != nil || !fromOwnPage(r)) {
 		return fmt.Errorf("Cross-origin writes are refused (%w): "+
 			"allow the origin with Access-Control-Allow-Origin in http_config.response_headers. "+
 			`A reverse proxy must pass on Host with its port, in nginx with "proxy_set_header Host $http_host;"%s`,
 			err, seeProxies)
 	}
 	return nil
+}
+
+// fromOwnPage tells whether a request without Sec-Fetch-Site comes from a page of the site that it was sent to,
+// although a proxy has changed Host. A page of another site cannot set the headers that this relies on: the browser
+// would first ask for permission in a CORS preflight.
+func fromOwnPage(r *http.Request) bool {
+	if r.Header["X-Concord-Fields"] != nil { // the web UI sends it. By default, nginx passes on nothing of Host.
+		return true
+	}
+	hosts := append([]string{r.Host}, strings.Split(r.Header.Get("X-Forwarded-Host"), ",")...)
+	for pair := range strings.SplitSeq(strings.ReplaceAll(r.Header.Get("Forwarded"), ",", ";"), ";") {
+		if name, host, _ := strings.Cut(pair, "="); strings.EqualFold(strings.TrimSpace(name), "host") {
+			hosts = append(hosts, host)
+		}
+	}
+	scheme, origin, _ := strings.Cut(r.Header.Get("Origin"), "://")
+	defaultPort := map[string]string{"http": ":80", "https": ":443"}[scheme]
+	return origin != "" && slices.ContainsFunc(hosts, func(host string) bool {
+		return strings.EqualFold(strings.TrimSuffix(strings.Trim(host, ` "`), defaultPort), origin)
+	})
 }
 
 // forPrograms is the advice for a client that only Accept-Language makes a browser. It cannot be served, because a page

@@ -78,43 +78,53 @@ func (p *proxied) send(method, origin string, more ...string) (status int, body 
 	return w.Code, w.Body.String()
 }
 
-// servesOnlyItsSite checks that the site's own pages load and save, and that no other page writes.
-func (p *proxied) servesOnlyItsSite(more ...string) {
+// servesOnlyItsSite checks that the site's own pages, which send some headers, load and save, and that no other page
+// writes.
+func (p *proxied) servesOnlyItsSite(own ...string) {
 	for _, method := range []string{http.MethodGet, http.MethodPut} {
-		status, body := p.send(method, p.site.String(), more...)
+		status, body := p.send(method, p.site.String(), own...)
 		require.Equal(p.t, http.StatusOK, status, "%s at %s: %s", method, p.site, body)
 	}
 	for _, other := range []string{"http://other.example", "https://other.example", "http://ops.example.com:81", "null"} {
 		for _, method := range []string{http.MethodPut, http.MethodPost, http.MethodDelete} {
-			status, body := p.send(method, other, more...)
+			status, body := p.send(method, other)
 			require.Equal(p.t, http.StatusForbidden, status, "%s at %s from %s: %s", method, p.site, other, body)
 			require.Contains(p.t, body, "Cross-origin writes are refused")
 		}
 	}
 }
 
-// manualOnProxies returns the configuration of nginx on the UI's page, and the text below it.
-func manualOnProxies(t *testing.T) (config, text string) {
+// manualOnProxies returns the configuration of nginx on the UI's page.
+func manualOnProxies(t *testing.T) string {
 	page, err := os.ReadFile("../../../docs/ui/README.md")
 	require.NoError(t, err)
-	parts := regexp.MustCompile("(?s)```nginx\n(.*?)```(.*?)\n## ").FindStringSubmatch(string(page))
+	parts := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindStringSubmatch(string(page))
 	require.NotNil(t, parts)
-	return parts[1], parts[2]
+	return parts[1]
 }
 
 func TestReverseProxyOfTheManual(t *testing.T) {
 	t.Parallel()
-	config, text := manualOnProxies(t)
+	config := manualOnProxies(t)
 	for _, site := range []string{"http://ops.example.com", "http://ops.example.com:8080", "http://ops.example.com:PORT",
 		"https://ops.example.com", "https://ops.example.com:PORT"} {
 		newProxied(t, site, config).servesOnlyItsSite()
-		newProxied(t, site, config+headerLine.FindString(text)).servesOnlyItsSite("X-Forwarded-For", "10.0.0.7")
+	}
+}
+
+func TestUsualProxiesServeOnlyTheUI(t *testing.T) {
+	t.Parallel()
+	for _, header := range []string{"", "Host $host", "Host $http_host", "X-Forwarded-For 10.0.0.7", "X-Real-IP 10.0.0.7",
+		"X-Forwarded-Proto http", "X-Forwarded-Host $host", "Forwarded host=$http_host", "Via nginx"} {
+		for _, site := range []string{"http://ops.example.com", "http://ops.example.com:8080", "https://ops.example.com"} {
+			newProxied(t, site, "proxy_set_header "+header+";").servesOnlyItsSite("X-Concord-Fields", "all")
+		}
 	}
 }
 
 func TestRefusalsNameTheRemedyForAProxy(t *testing.T) {
 	t.Parallel()
-	manual, _ := manualOnProxies(t)
+	manual := manualOnProxies(t)
 	for _, c := range []struct{ site, config, refused string }{
 		{"http://ops.example.com:8080", "", http.MethodPut},
 		{"http://ops.example.com:8080", "proxy_set_header Host $host;", http.MethodPut},

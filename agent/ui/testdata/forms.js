@@ -132,12 +132,17 @@ const steps = {
     assert.equal(await value("both"), "dc1");
   },
 
-  async "a proxy that drops the Host header gets advice about the proxy, and none about tokens"() {
+  async "a proxy may drop Host, and one that also drops the UI's header gets advice about the proxy, not tokens"() {
+    let dropped = "host";
     const viaProxy = async route => {
       const headers = { ...route.request().headers(), origin: "http://proxy.example" };
+      delete headers[dropped];
       await route.fulfill({ response: await route.fetch({ headers }) });
     };
     await open("dc1/services");
+    await page.route("**/v1/kv/proxied", viaProxy);
+    assert.equal(await page.evaluate(`import("./api.js").then(m => m.ask("DELETE", "/v1/kv/proxied"))`), true);
+    dropped = "x-concord-fields";
     await page.route("**/v1/stream", viaProxy);
     await page.reload();
     await sees("A reverse proxy must pass on Host");
