@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -195,10 +196,10 @@ func (q *request) checkEdition() error {
 	return nil
 }
 
-// checkParams refuses the unknown parameters that cannot be ignored. With writes those are the conditions, also
-// misspelt ones: without its "cas" a write would be unconditional. With reads it is "since", which changes the form of
-// the response. It logs the other unknown parameters of a write, and the filters that a read does not have: Consul
-// ignores them, so programs send "?passing" to the catalog.
+// checkParams refuses the unknown parameters that cannot be ignored: slips of the route's parameters, the conditions of
+// a write, which would be unconditional without its "cas", and "since", which changes the form of a read's response. It
+// logs the other unknown parameters of a write, and the filters that a read does not have: Consul ignores them, so
+// programs send "?passing" to the catalog.
 func (q *request) checkParams() error {
 	path, known := q.Route.Resource.Prefix, q.Route.Params
 	if err := q.checkEdition(); err != nil {
@@ -209,6 +210,9 @@ func (q *request) checkParams() error {
 		if slices.Contains(commonNames, name) || slices.Contains(known, name) || asksNothing(name, values) {
 			continue
 		}
+		if meant := q.Route.meant(name); meant != "" {
+			return BadRequest("%s. Did you mean %q?", q.Route.lacks(name), meant)
+		}
 		var matters bool
 		if q.Route.Method == http.MethodGet {
 			if !q.Route.Is(parameters[name].narrows) {
@@ -216,16 +220,12 @@ func (q *request) checkParams() error {
 			}
 			matters = name == "since"
 		} else {
-			meant := func(condition string) bool {
-				return name == condition || slices.Contains(known, condition) && typo.Slip(name, condition)
-			}
 			// Without a qualifier, an intention would be that of the local service.
-			matters = slices.ContainsFunc(conditions, meant) ||
+			matters = slices.Contains(conditions, name) ||
 				CheckQualifier(name, values[0]) != nil && strings.HasPrefix(path, "/v1/connect/intentions")
 		}
 		if matters {
-			return BadRequest("Invalid query parameter: %q - %s %s accepts %s", name, q.Route.Method, path,
-				strings.Join(slices.Concat(known, commonNames), ", "))
+			return BadRequest("%s", q.Route.lacks(name))
 		}
 		ignored = append(ignored, shownName(name))
 	}
@@ -233,6 +233,39 @@ func (q *request) checkParams() error {
 		q.logIgnored(path, ignored)
 	}
 	return nil
+}
+
+// lacks is the error text for a parameter that the route does not have.
+func (r *Route) lacks(name string) string {
+	return fmt.Sprintf("Invalid query parameter: %q - %s %s accepts %s", name, r.Method, r.Resource.Prefix,
+		strings.Join(slices.Concat(r.Params, commonNames), ", "))
+}
+
+// noSlips look like slips, but clients mean them. Consul has node, note and cas on other routes. The others are a list
+// of tags, and parameters that defeat caches.
+var noSlips = words("node note cas tags cache _dc")
+
+// meant returns the parameter of the route of which an unknown name is a slip; empty: there is none.
+func (r *Route) meant(name string) string {
+	if name == "" || r.Is(passesParams) || slices.Contains(noSlips, name) {
+		return ""
+	}
+	name = strings.ToLower(name)
+	for _, known := range [][]string{r.Params, commonNames} {
+		if i := slices.IndexFunc(known, func(own string) bool { return isSlip(name, own) }); i >= 0 {
+			return known[i]
+		}
+	}
+	return ""
+}
+
+// isSlip compares a name in lower case with a parameter.
+func isSlip(name, own string) bool {
+	if len(own) == 2 { // one common letter is chance: t, ts and ap are no slips of to and at
+		return strings.Contains(name, own[:1]) && strings.Contains(name, own[1:]) && typo.Slip(name, own)
+	}
+	// A slip leaves one end of a longer word as it is. That saves most comparisons, of which a request can ask for many.
+	return (name[0] == own[0] || name[len(name)-1] == own[len(own)-1]) && typo.Slip(name, own)
 }
 
 // logIgnored names the parameters that had no effect. Their values may be secrets. Anybody can cause such lines, so

@@ -394,7 +394,7 @@ var table = []row{
 		"Reads the indexes of this agent's Raft log, for a UI", nothing, &uiLog{}},
 	{"POST /v1/internal/ui/proofread?language", proofread, none, ordinary,
 		"Finds the first syntax error in a document", payload{"a text", anyBytes}, []misprint{}},
-	{"GET /v1/internal/ui/metrics-proxy/{path}", metricsProxy, reads(acl.Node, acl.Service), ordinary,
+	{"GET /v1/internal/ui/metrics-proxy/{path}", metricsProxy, reads(acl.Node, acl.Service), is(passesParams),
 		"Proxies a request to the UI's metrics server", nothing, anyBytes},
 
 	{"PUT /v1/config?cas", writeConfig, writes(acl.Service, acl.Intentions, acl.Mesh, acl.Operator),

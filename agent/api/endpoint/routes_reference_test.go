@@ -104,8 +104,9 @@ OpenAPI 3.1 at ` + "`/v1/openapi.json`" + `. [Errors](errors.md) lists the error
 ACLs are enabled. A request without a permission gets 403, and a list omits the results that the token cannot read. With
 ` + "`peer`" + `, a token sees everything that the peer exports if it can read all nodes and services, or write any service.
 
-An endpoint ignores unknown parameters, with two exceptions. A write is rejected if one looks like a condition, such as a
-misspelled ` + "`cas`" + `. A read of a list is rejected if it does not support ` + "`since`" + `. The agent logs the parameters that
+An unknown parameter gets 400 if it is one typo away from a parameter of the endpoint, or differs only in case, such as
+` + "`pasing`, `tll` or `Recurse`" + `. So do a condition that a write does not have, and ` + "`since`" + ` on a list that does not support it. Other
+unknown parameters are ignored, because clients send one set of options with all requests. The agent logs the parameters that
 a write ignored, and the filters that a read ignored, such as ` + "`passing`" + ` in the catalog.
 ` + strings.ReplaceAll(keysReference, "'", "`"))
 	group := ""

@@ -40,6 +40,8 @@ const (
 	newNames
 	// upsert writes create or update. With a name that is not UTF-8, they may only update.
 	upsert
+	// passesParams routes hand their parameters to another server, so any name may be right.
+	passesParams
 
 	// noNamespace reads ignore a namespace, because their records have none in Consul Enterprise either.
 	noNamespace

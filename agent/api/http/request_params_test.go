@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -18,6 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/api/call"
 	"concord/agent/api/endpoint"
 	"concord/agent/internal/logging"
 	"concord/agent/wire"
@@ -232,6 +234,52 @@ func TestIntentionsOfPeers(t *testing.T) {
 	}
 }
 
+func TestSlipsOfParametersAreRefused(t *testing.T) {
+	t.Parallel()
+	for request, meant := range map[string]string{
+		"GET /v1/health/service/web?pasing": "passing", "GET /v1/health/service/web?Passing=1": "passing",
+		"GET /v1/catalog/nodes?node_meta=a:b": "node-meta", "GET /v1/kv/a?stael": "stale", "GET /v1/kv/a?key": "keys",
+		"GET /v1/kv/a?Token=hush": "token", "PUT /v1/kv/a?tll=10s": "ttl", "PUT /v1/kv/a?cass=": "cas",
+		"PUT /v1/kv/a?ca=1": "cas", "PUT /v1/kv/a?as=1": "cas", "DELETE /v1/kv/a?recures": "recurse",
+		"PUT /v1/kv/a?DC=dc2": "dc", "PUT /v1/kv/a?cd=dc2": "dc", "PUT /v1/kv/a?dcc=dc2": "dc",
+		"DELETE /v1/history?dryrun": "dry-run", "PUT /v1/event/fire/a?servce=web": "service",
+	} {
+		method, target, _ := strings.Cut(request, " ")
+		f := &fake{resp: noPath}
+		w := serve(t, f, method, target, "")
+		require.Equal(t, http.StatusBadRequest, w.Code, request)
+		require.Contains(t, w.Body.String(), `Did you mean "`+meant+`"?`, request)
+		require.NotContains(t, w.Body.String(), "hush")
+		require.Nil(t, f.asked, request)
+	}
+}
+
+// Clients send one set of options with all requests, so no route may take a parameter of another route for a slip.
+func TestParametersOfClientsAreNoSlips(t *testing.T) {
+	t.Parallel()
+	// Consul's handlers read none of these. They come from its Go client and its UI, and from other clients and scripts.
+	names := strings.Fields("seconds uri signed message today_only send_report ap tags consistency _ t ts _t _dc cb cache")
+	for _, r := range consulRoutes(t) {
+		names = append(names, r.params...)
+	}
+	slices.Sort(names)
+	s := New(Config{Config: inDC1}, &fake{}, hclog.NewNullLogger())
+	parse := func(r *endpoint.Route, name string) error {
+		var c call.Call
+		s.api.Pipeline().Begin(t.Context(), &c, r.Pattern, call.Caller{})
+		defer c.End()
+		return s.api.Parse(&c, &endpoint.Input{Route: r, Params: url.Values{name: {""}}})
+	}
+	names = append(slices.Compact(names), "")
+	for _, r := range endpoint.Routes() {
+		for _, name := range names {
+			require.NotContains(t, fmt.Sprint(parse(r, name)), "Did you mean", "%s %s", r.Method, r.Pattern)
+		}
+	}
+	proxy, _ := endpoint.Find("/v1/internal/ui/metrics-proxy/api/v1/targets")
+	require.NoError(t, parse(proxy.Route(http.MethodGet), "state"), "it is a parameter of Prometheus")
+}
+
 func TestUnknownParametersOfWritesAreLogged(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
@@ -244,13 +292,13 @@ func TestUnknownParametersOfWritesAreLogged(t *testing.T) {
 	put("flags=1&token=hush&relay-factor=0&ns=&partition=default&wait=1s")
 	require.Empty(t, out.String(), "ordinary clients send these")
 	for range 10 * loglimit.Few {
-		put("Token=hush&DC=hush&flags=1")
+		put("secret=hush&Colour=hush&flags=1")
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	require.Less(t, len(lines), 10*loglimit.Few)
 	var first struct{ Path, Parameters string }
 	require.NoError(t, json.Unmarshal([]byte(lines[0]), &first))
-	require.Equal(t, "/v1/kv/: DC Token", first.Path+": "+first.Parameters)
+	require.Equal(t, "/v1/kv/: Colour secret", first.Path+": "+first.Parameters)
 	require.NotContains(t, out.String(), "hush")
 }
 

@@ -62,9 +62,25 @@
   reason: a client would drop all instances, or take the check for written
   checked: consul-template retries after an error, and would render an empty result; none of the five programs writes checks in a transaction
 
+- id: misspelt-parameter
+  section: Requests
+  subject: 'a parameter that is one typo away from a parameter of the endpoint, or differs in case: `?pasing`, `?tll=10s`, `?Token=`'
+  consul: ignored
+  concord: '400'
+  reason: a filter, a TTL or a token would be dropped
+  checked: no parameter that Consul reads, or that its Go client or its UI sends, counts as a typo on any route
+
+- id: misspelt-rule
+  section: Requests
+  subject: 'new ACL rules with an unknown word that is one typo away from a known word, or with an unknown part that says `deny`'
+  consul: the part is ignored
+  concord: '400; [stored policies still load](acl-rules.md#syntax)'
+  reason: a misspelt deny leaves a secret readable
+  checked: the `namespace` and `partition` blocks of Consul Enterprise are accepted unless they say `deny`
+
 - id: misspelt-condition
   section: Requests
-  subject: 'a condition that the write does not have, or two of them: `?csa=5`, `?cas=0&cas=5`, `kv put -acquire -release`'
+  subject: 'a condition that the write does not have, or two of them: `?acquire` in a deletion, `?cas=0&cas=5`, `kv put -acquire -release`'
   consul: ignored; one counts
   concord: '400'
   reason: the write would be unconditional
