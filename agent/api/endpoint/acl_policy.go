@@ -76,6 +76,9 @@ func writePolicy(q *request) (any, error) {
 	if err != nil {
 		return nil, &userError{err.Error()}
 	}
+	if err := q.checkNewRules(p.Rules); err != nil {
+		return nil, err
+	}
 	create := q.Arg == ""
 	if p.ID, p.Compiled = q.Arg, rules; create {
 		p.ID = uuid.NewString()
@@ -89,6 +92,26 @@ func writePolicy(q *request) (any, error) {
 		q.api.log.Warn("http: a part of an ACL policy has no effect", "policy", p.Name, "warning", w.Message)
 	}
 	return written, nil
+}
+
+// checkNewRules refuses rules that do not do what they say, unless the policy has this text already: clients send the
+// rules with every update, also if they only rename the policy.
+func (q *request) checkNewRules(rules string) error {
+	fault := policy.CheckIgnored(rules)
+	if fault == nil {
+		return nil
+	}
+	if q.Arg != "" {
+		q.call.StopBlocking()
+		stored, err := lookup[catalog.Policy](q, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
+		if err != nil || stored.Rules == rules {
+			return err
+		}
+	}
+	if line, _ := policy.Place(fault); line > 0 {
+		return BadRequest("Invalid ACL rules: line %d: %v", line, fault)
+	}
+	return BadRequest("Invalid ACL rules: %v", fault)
 }
 
 func deletePolicy(q *request) (any, error) {

@@ -97,6 +97,9 @@ func proofreadHCL(text []byte) *misprint {
 
 func proofreadPolicy(text []byte) *misprint {
 	_, err := policy.Parse(string(text))
+	if err == nil {
+		err = policy.CheckIgnored(string(text))
+	}
 	wrong := misprintWithoutPlace(err)
 	if err != nil {
 		wrong.Line, wrong.Column = policy.Place(err)

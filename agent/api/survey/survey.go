@@ -17,6 +17,7 @@ import (
 	"concord/agent/node/archive"
 	"concord/agent/node/login"
 	"concord/catalog"
+	"concord/catalog/acl/policy"
 )
 
 // Survey is what will be different after a restore.
@@ -29,6 +30,8 @@ type Survey struct {
 	Guarded archive.Faults
 	// Unbound are auth methods that work only for JWTs without an audience, while Consul admits any audience.
 	Unbound archive.Faults
+	// Misspelt are policies that keep their effect, but whose rules would be refused in a new policy.
+	Misspelt archive.Faults
 	// Replaced are settings of the state before the restore, and what has become of them.
 	Replaced archive.Faults
 	// Revived are tokens that were deleted, and are valid again.
@@ -45,6 +48,7 @@ func Of(state *archive.State) *Survey {
 	if state.OfConsul() {
 		s.entries()
 		s.authMethods()
+		s.policies()
 		s.authority()
 		s.proxies()
 	}
@@ -156,6 +160,14 @@ func (s *surveyor) authMethods() {
 		for _, rule := range read[[]*catalog.BindingRule](s, &catalog.BindingRulesQuery{AuthMethod: m.Name}) {
 			_, err := login.CheckRule(m, rule)
 			s.unusable("ACLBindingRule", m.Name+"/"+rule.ID, err)
+		}
+	}
+}
+
+func (s *surveyor) policies() {
+	for _, p := range read[[]*catalog.Policy](s, &catalog.PoliciesQuery{}) {
+		if why := policy.CheckIgnored(p.Rules); why != nil {
+			s.Misspelt.Add("ACLPolicy", strconv.Quote(p.Name), why)
 		}
 	}
 }

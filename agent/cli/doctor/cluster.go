@@ -19,6 +19,7 @@ type cluster struct {
 	views    []*view // that answered
 	silent   []*view
 	tokens   strayTokens
+	policies policies
 	links    links
 	services services
 	clients  clients

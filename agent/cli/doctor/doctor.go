@@ -63,6 +63,9 @@ func (c *cluster) diagnose(ctx context.Context, agents map[string]API) []Finding
 		c.tokens.check(ctx, agents[c.views[i].address])
 	}
 	all.Wait()
+	if i := slices.IndexFunc(c.views, (*view).servesACLs); i >= 0 { // last, or its many reads could look like a flood
+		c.policies.check(ctx, agents[c.views[i].address])
+	}
 	found := examine(func(r *rule) []string {
 		if r.cluster == nil || c.skipsServices && slices.Contains(aboutServices, r.name) {
 			return nil

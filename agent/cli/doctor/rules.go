@@ -223,6 +223,7 @@ var rules = []rule{
 		"Migrate that datacenter, too: Concord does not federate with Consul. Until then, requests between the two fail, " +
 			"and changes of tokens and intentions are not replicated."},
 	agentTokenRule,
+	ignoredRuleRule,
 	{"agents-denied", Warning, "ACLs have kept a service of a Consul agent out of the catalog in the last 15 minutes.",
 		each(deniedRegistration), nil,
 		"Give the service's token the permission. Unlike in Consul, a proxy with raw Envoy settings needs mesh:write."},
@@ -329,6 +330,7 @@ var rules = []rule{
 	{"tokens-unchecked", Note, "The tokens of a datacenter could not be compared with the primary's.",
 		uncheckedStrays, nil,
 		"Pass a global token with acl:read in -token, and check that the datacenter is reachable."},
+	uncheckedPoliciesRule,
 	{"peerings-unchecked", Note, "The token may not read peerings or exported services.", uncheckedPeerings, nil,
 		"If the cluster has peers, pass a token with peering:read, mesh:read and service:read in -token."},
 	versionsRule,

@@ -60,6 +60,10 @@ var rules = []rule{
 		func(d *datacenter) string { return list("may refuse logins", d.survey.Unbound) },
 		"Add the aud claim of your JWTs to BoundAudiences in Consul, before you migrate. Without it, Consul also admits " +
 			"JWTs that were issued for other applications."},
+	{"acl-rule-ignored", doctor.Note,
+		func(d *datacenter) string { return list("have rules without an effect", d.survey.Misspelt) },
+		"They are restored as they are, but Concord refuses such rules in a new policy, and when the rules of a " +
+			"policy change. Correct them in Consul, and in the tools that write them."},
 	{"vault-role", doctor.Note, sharedRole,
 		"Before you restore the snapshot anywhere, check that the policy allows update on roles/concord-leaf and on " +
 			"issuer/+/sign/concord-leaf below IntermediatePKIPath. The policies in Consul's manual do."},

@@ -17,14 +17,14 @@ func TestACLsWarnOfWhatDeniesNothing(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := closedServer(w)
-		require.Contains(w, a.run("acl", "policy", "create", "-name=p", `-rules=keys "a" { policy = "deny" }`),
-			`Warning: The unknown kind of rule "keys"`)
-		require.Contains(w, a.run("acl", "policy", "update", "-name=p", `-rules={"nodes": {"a": {"policy": "deny"}}}`),
-			`Warning: The unknown kind of rule "nodes"`)
+		require.Contains(w, a.run("acl", "policy", "create", "-name=p", `-rules=kv "a" { policy = "read" }`),
+			`Warning: The unknown kind of rule "kv"`)
+		require.Contains(w, a.run("acl", "policy", "update", "-name=p", `-rules={"namespace": {"a": {"acl": "read"}}}`),
+			`Warning: The unknown kind of rule "namespace"`)
 		require.NotContains(w, a.run("acl", "policy", "update", "-name=p", `-rules=acl = "deny"`), "Warning")
 		require.Contains(w, a.run("acl", "policy", "update", "-name=p", "-valid-datacenter="), "matches no datacenter")
-		r := a.Do(patience, "PUT", "/v1/acl/policy", `{"Name": "q", "Rules": "acls = \"deny\""}`)
-		require.Contains(w, r.Header.Get("X-Concord-Warning"), `"acls"`)
+		r := a.Do(patience, "PUT", "/v1/acl/policy", `{"Name": "q", "Rules": "kv = \"read\""}`)
+		require.Contains(w, r.Header.Get("X-Concord-Warning"), `"kv"`)
 		require.NotContains(w, r.Body, "unknown")
 		a.awaitLog("has no effect: policy=q")
 

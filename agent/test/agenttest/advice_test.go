@@ -65,6 +65,8 @@ var otherTopics = map[string]string{
 
 	"a saved keyring, whose remedy keyring_saved_test.go follows": "keyring-differs",
 
+	"ACL rules": "acl-rule-ignored policies-unchecked",
+
 	"DNS, whose remedy acl_hidden_test.go follows": "dns-token-denied",
 
 	"checks, whose remedy check_taken_test.go follows": "check-taken",

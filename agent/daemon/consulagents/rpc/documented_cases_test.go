@@ -221,6 +221,8 @@ func aclCases(is ids) []permissionCase {
 		{method: "ACL.PolicySet", row: "PUT /v1/acl/policy"},
 		{method: "ACL.PolicySet", row: "PUT /v1/acl/policy", args: obj{"Policy": obj{"Name": "hush3", "Rules": "key {"}},
 			fails: "arse"}, // the rules of others are not parsed
+		{method: "ACL.PolicySet", row: "PUT /v1/acl/policy", fails: "denies nothing",
+			args: obj{"Policy": obj{"Name": "hush3", "Rules": `kv = "deny"`}}},
 		{method: "ACL.RoleList", row: "GET /v1/acl/roles"},
 		{method: "ACL.RoleRead", row: "GET /v1/acl/role/{role}"},
 		{method: "ACL.RoleSet", row: "PUT /v1/acl/role"},
