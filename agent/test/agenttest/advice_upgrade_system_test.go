@@ -20,7 +20,7 @@ func TestAServerThatIsTooOldIsAddedAfterItsUpgrade(t *testing.T) {
 		late.Level = level.Newest - 1
 		late.Start()
 		a.awaitFinding("server-too-old")
-		a.awaitUpgradeStatus(`s4 +server \(not added\) +alive +concord.5\n(?s).*Next step: +upgrade s4 to concord.8`)
+		a.awaitUpgradeStatus(`s4 +server \(not added\) +alive +concord.7\n(?s).*Next step: +upgrade s4 to concord.8`)
 		c.upgradeTo(level.Newest, late)
 		require.Nil(w, a.finding("server-too-old"))
 	})

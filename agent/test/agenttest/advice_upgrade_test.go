@@ -73,12 +73,12 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 		order := append(c.Followers(), c.Leader())
 		a, last := order[0], order[2]
 		c.upgradeTo(level.Newest, order[:2]...)
-		a.awaitUpgradeStatus(`Rollback: +possible, to concord.5 or concord.6\nNext step: +upgrade `+last.Name+` to concord.8`, "-stale")
-		require.Contains(w, a.finding("versions-mixed").What, "concord.5 on c1, "+last.Name+";")
+		a.awaitUpgradeStatus(`Rollback: +possible, to concord.7\nNext step: +upgrade `+last.Name+` to concord.8`, "-stale")
+		require.Contains(w, a.finding("versions-mixed").What, "concord.7 on c1, "+last.Name+";")
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), "upgrade all servers first")
 
 		c.upgradeTo(level.Newest, last)
-		a.awaitUpgradeStatus(`c1 +client +alive +concord.5\n(?s).*Data format: +concord.5\n.*Next step: +run `)
+		a.awaitUpgradeStatus(`c1 +client +alive +concord.7\n(?s).*Data format: +concord.7\n.*Next step: +run `)
 		last.Stop()
 		a.awaitUpgradeStatus(`Next step: +start or remove ` + last.Name + `, and run `)
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), last.Name+" does not respond")
@@ -86,19 +86,19 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 
 		note := a.finding("upgrade-unfinished")
 		require.Equal(w, doctor.Note, note.Severity)
-		require.Contains(w, note.What, "rolled back to concord.5 or concord.6")
-		require.Equal(w, "Finished the upgrade: dc1 now has the data format of concord.7.\n"+
-			"Its servers can no longer be rolled back to concord.5 or concord.6.\n"+
+		require.Contains(w, note.What, "rolled back to concord.7")
+		require.Equal(w, "Finished the upgrade: dc1 now has the data format of concord.8.\n"+
+			"Its servers can no longer be rolled back to concord.7.\n"+
 			"These client agents still run an earlier release, and keep working: c1.\n", a.finishAsTold(note.Remedy))
 		require.Contains(w, a.finishAsTold(note.Remedy), "Nothing to finish")
 		require.Nil(w, a.finding("upgrade-unfinished"))
-		a.awaitUpgradeStatus(`Rollback: +not possible, except to concord.7, .*\nNext step: +upgrade c1 to concord.8`)
+		a.awaitUpgradeStatus(`Rollback: +not possible\nNext step: +upgrade c1 to concord.8`)
 
 		c.upgradeTo(level.Newest, c.Clients...)
 		a.awaitUpgradeStatus(`Next step: +none`)
 		require.Nil(w, a.finding("versions-mixed"))
 
 		each(order[1:], (*Agent).Stop)
-		a.awaitUpgradeStatus(`Data format: +concord.7\n(?s).*not from the leader`)
+		a.awaitUpgradeStatus(`Data format: +concord.8\n(?s).*not from the leader`)
 	})
 }

@@ -64,7 +64,8 @@ func TestStoredDataOfEachRelease(t *testing.T) {
 					}
 				}
 				require.Equal(w, "true", client.Put("/v1/kv/new", "x"))
-				require.Contains(w, client.Get("/v1/operator/upgrade"), `"Phase":"finished","Format":"concord.7"`)
+				require.Contains(w, client.Get("/v1/operator/upgrade"), `"Phase":"ready","Format":"concord.7"`)
+				require.Contains(w, client.Put("/v1/operator/upgrade/finish", ""), `"Phase":"finished","Format":"concord.8"`)
 				each(c.Agents(), func(a *Agent) { require.NotRegexp(w, `damaged|corrupt|unreadable`, a.Log()) })
 			})
 		})
