@@ -23,6 +23,10 @@ func (b *builder) aclKeys() []key {
 		{name: "keep_acls", to: &p.ACL.Keep,
 			help: "A server refuses to start without ACLs if its data had them. The package sets it where the settings of " +
 				"an earlier agent are lost."},
+		{name: "allow_unauthenticated_servers", to: &p.AllowStrangers, reloads: true,
+			help: "Accept that any host that reaches the server port can join as a server, and so bypass ACLs that deny by " +
+				"default. Without this key, a gossip key or mTLS, such a server bootstraps no new cluster, and lets no " +
+				"upgrade finish."},
 		{name: "acl.default_policy", to: &b.defaultPolicy, def: "allow", shown: settings + "ACLDefaultPolicy",
 			help: "The decision for a request that no rule of its token matches: allow or deny."},
 		{name: "acl.down_policy", to: (*string)(&p.ACL.Down), def: string(daemon.ExtendCache),

@@ -13,6 +13,7 @@ import (
 	"concord/agent/daemon"
 	"concord/agent/daemon/admission"
 	"concord/agent/internal/logging"
+	"concord/agent/node"
 	"concord/internal/text/typo"
 )
 
@@ -105,7 +106,7 @@ func Validate(paths []string, format string) ([]string, error) {
 		warnings = append(warnings, "data_dir has the state of a Consul server. Concord neither federates nor peers with "+
 			"Consul, and some records may not move: run 'migrate check' before you stop Consul")
 	}
-	return warnings, err
+	return append(warnings, exposure(&rt.Agent)...), err
 }
 
 const writeAValue = "write the value that you want, or remove the key"
@@ -120,11 +121,11 @@ const (
 	openToEverybody = "lets every user connect"
 )
 
-// Grave tells whether a warning is one that nobody may miss: the agent would not start here, or it would use another
-// value, such as a token, than a file seems to say.
+// Grave tells whether a warning is one that nobody may miss: the agent would not start or bootstrap here, or it would
+// use another value, such as a token, than a file seems to say.
 func Grave(warning string) bool {
 	return slices.ContainsFunc([]string{notOnThisHost, valueStays, emptyKeepsValue, keepsSpelling, unlikeConsul,
-		openToEverybody}, func(phrase string) bool { return strings.Contains(warning, phrase) })
+		openToEverybody, node.ExposedCause}, func(phrase string) bool { return strings.Contains(warning, phrase) })
 }
 
 func hasConsulsLog(dataDir string) bool {

@@ -37,7 +37,8 @@ func (r Runtime) Reloaded(present Runtime) (daemon.Reloaded, error) {
 		Watches: a.Watches, ConfigEntries: a.Node.ConfigEntries, DiscardOutput: a.Node.Agent.DiscardOutput,
 		Tokens: a.ACL.Tokens, TokensFile: a.ACL.TokensFile, LogLevel: present.Log.Level, TLS: a.TLS, DNS: a.DNS,
 		HTTP: a.HTTP, Cache: a.Cache, RPC: a.RPC, UpdateRate: a.GRPCConfig.UpdateRate, Node: tuned,
-		Allowed: a.Telemetry.Allowed, Blocked: a.Telemetry.Blocked, SkippedServices: a.SkippedServices}, nil
+		Allowed: a.Telemetry.Allowed, Blocked: a.Telemetry.Blocked, SkippedServices: a.SkippedServices,
+		AllowStrangers: a.AllowStrangers}, nil
 }
 
 // needRestart names the keys that changed in an agent's files since it started, and that a reload does not apply. Keys

@@ -21,7 +21,7 @@ var consulReloads = map[string]string{
 
 	"acl.enable_token_persistence": "true", "acl.tokens.default": `"t"`, "acl.tokens.agent": `"t"`,
 	"acl.tokens.agent_recovery": `"t"`, "acl.tokens.config_file_service_registration": `"t"`, "acl.tokens.dns": `"t"`,
-	"acl.tokens.replication": `"t"`,
+	"acl.tokens.replication": `"t"`, "allow_unauthenticated_servers": "true",
 
 	"limits.http_max_conns_per_client": "5", "limits.rpc_rate": "5", "limits.rpc_max_burst": "5",
 	"limits.request_limits.mode": `"enforcing"`, "limits.request_limits.read_rate": "5",

@@ -2,7 +2,10 @@ package config
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,6 +40,44 @@ func TestValidateOnlyWarnsOfThisHost(t *testing.T) {
 		`secure = true  join_secret = "wrong"`, "advertise_addr = " + nothing + "  bootstrap = true"} {
 		_, err := Validate([]string{file(t, "a.hcl", anyHost), file(t, "b.hcl", text)}, "")
 		require.Error(t, err, "%s is wrong on every host", text)
+	}
+}
+
+func TestValidateNamesAnExposedServer(t *testing.T) {
+	t.Parallel()
+	const key = `encrypt = "YSBnb3NzaXAga2V5IGZvciB0ZXN0cywgMzIgYnl0ZXM="`
+	dataWith := func(path string) string {
+		dir := t.TempDir()
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, path), 0o700))
+		return fmt.Sprintf("  data_dir = %q", dir)
+	}
+	base := file(t, "a.hcl", anyHost+`  server = true  acl { enabled = true, default_policy = "deny" }`)
+	open := file(t, "b.hcl", `bind_addr = "10.0.0.1"`)
+	for text, exposed := range map[string]bool{
+		``:                                     true,
+		`bind_addr = "127.0.0.1"`:              false,
+		`server = false`:                       false,
+		`server = false` + dataWith("server"):  true, // its unit has the flag
+		dataWith("serf/local.keyring"):         false,
+		`acl { default_policy = "allow" }`:     false,
+		`acl { enabled = false }`:              false,
+		`allow_unauthenticated_servers = true`: false,
+		key:                                    false,
+		key + `  encrypt_verify_incoming = false`: true,
+
+		`tls { defaults { verify_incoming = true } }`:                                true,
+		`tls { defaults { verify_server_hostname = true } }`:                         true,
+		`tls { defaults { verify_incoming = true, verify_server_hostname = true } }`: false,
+		`tls { defaults { verify_incoming = true, verify_outgoing = true } }`:        false,
+
+		`tls { defaults { verify_incoming = true, verify_outgoing = true } }  auto_encrypt { allow_tls = true }`:        true,
+		`tls { defaults { verify_incoming = true, verify_server_hostname = true } }  auto_encrypt { allow_tls = true }`: false,
+	} {
+		warnings, err := Validate([]string{base, open, file(t, "c.hcl", text)}, "")
+		require.NoError(t, err, text)
+		require.Equal(t, exposed, slices.ContainsFunc(warnings, func(w string) bool {
+			return Grave(w) && strings.Contains(w, "allow_unauthenticated_servers")
+		}), "%s: %q", text, warnings)
 	}
 }
 

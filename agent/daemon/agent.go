@@ -124,7 +124,7 @@ func Start(cfg Config) (*Agent, error) {
 	a.cfg.TLS.Enroll = cfg.TLS.Enroll || cfg.Introduction != nil
 	a.limits.leads = func() bool { return a.runner.Leads() }
 	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache, TLS: cfg.TLS,
-		Restart: cfg.inherited.needRestart})
+		Restart: cfg.inherited.needRestart, AllowStrangers: cfg.AllowStrangers})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = call.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
 	a.cache.Confirmed = a.confirmed
@@ -266,6 +266,9 @@ func (a *Agent) openNode() error {
 	if err := a.keyrings(&cfg); err != nil {
 		return err
 	}
+	if err := a.noteExposure(&cfg); err != nil {
+		return err
+	}
 	if err := a.openTokens(); err != nil {
 		return err
 	}
@@ -290,7 +293,6 @@ func (a *Agent) openNode() error {
 	if a.cfg.RemoteExec {
 		a.exec = rexec.New(a.cfg.Node.Name, asker{a, func(t *Tokens) string { return t.Agent }}, a.log)
 	}
-	a.warnOfStrangers()
 	a.sockets.attach(a.runner)
 	a.runner.Start()
 	a.onClose(a.tasks.close)

@@ -188,6 +188,9 @@ func (a *Agent) clusterStats(n *node.Node) map[string]string {
 	if file := a.isolatingKeyring(n); file != "" {
 		stats["keyring_without_key"] = file
 	}
+	if a.live.Load().AllowStrangers {
+		stats["unauthenticated_servers"] = "allowed"
+	}
 	if b := a.blocker(n); b.Kind != "" {
 		stats["blocker"], stats["blocker_cause"], stats["blocker_remedy"] = string(b.Kind), b.String(), b.Remedy
 	}

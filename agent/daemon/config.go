@@ -37,6 +37,8 @@ type Config struct {
 	DataDir string
 	// IgnoredDataDir is the data_dir that -dev has overruled, for the log and the doctor.
 	IgnoredDataDir string
+	// AllowStrangers accepts that any host can join as a server, although ACLs deny (allow_unauthenticated_servers).
+	AllowStrangers bool
 	// HideBootstrap tells that a server bootstraps only because of -dev. As in Consul, it then does not report that.
 	HideBootstrap bool
 	// State is the empty store for the state of a server without a DataDir; nil: a new one. Tests count its accesses.

@@ -106,8 +106,9 @@ func (a *Agent) publicBlocker(n *node.Node) string {
 	if a.renewer.refusal.Load() != nil {
 		return endpoint.CredentialsRefused
 	}
-	if st, _ := n.RaftStatus(); len(st.Config.Servers) == 0 && !a.cfg.Node.SetAside {
+	kind := a.blocker(n).Kind
+	if st, _ := n.RaftStatus(); len(st.Config.Servers) == 0 && !a.cfg.Node.SetAside && kind != node.FoundingRefused {
 		return ""
 	}
-	return string(a.blocker(n).Kind)
+	return string(kind)
 }

@@ -41,6 +41,8 @@ type Reloaded struct {
 	SkippedServices []string
 	// DiscardOutput tells to keep none of the output of checks.
 	DiscardOutput bool
+	// AllowStrangers is that of Config.
+	AllowStrangers bool
 
 	Tokens     Tokens
 	TokensFile string
@@ -102,6 +104,8 @@ func (a *Agent) takeOver(c Reloaded) error {
 	}
 	a.tune(&c) // first, since the limits that are being raised may hold up the registrations
 	a.inForce.setTuned(&c)
+	a.inForce.AllowStrangers = c.AllowStrangers
+	c.Node.Exposed = a.inForce.Exposed(a.runner.Credentials().Required)
 	var refused error
 	if err := a.runner.Call(a.ctx, func(n *node.Node) { refused = n.Reload(c.Node) }); err != nil || refused != nil {
 		return fmt.Errorf("reload: %w", errors.Join(err, refused))

@@ -107,18 +107,6 @@ func (a *Agent) openSockets() error {
 	return nil
 }
 
-// warnOfStrangers warns the operator if only the network protects the server port.
-func (a *Agent) warnOfStrangers() {
-	_, certified := a.certs.Incoming()
-	certified = certified && !a.cfg.TLS.Enrolls // which gives a certificate to everybody without a gossip key
-	if a.cfg.Node.Server && !a.cfg.Bind.IsLoopback() && !a.runner.Credentials().Required && !certified {
-		a.log.Warn("agent: the server port is unauthenticated, so anyone who can connect to it can read and change "+
-			"everything: restrict it with a firewall, or give all agents certificates (tls) or a gossip key (encrypt)",
-			"port",
-			a.cfg.ServerPort)
-	}
-}
-
 // openGossip opens the sockets of a pool: datagrams and streams on the same port. joiners are those of tcp.Config.
 func (a *Agent) openGossip(name string, bind netip.Addr, advertise netip.AddrPort, packets,
 	streams transport.Class, joiners func(net.Conn)) error {

@@ -1,12 +1,9 @@
 package daemon
 
 import (
-	"bytes"
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -64,29 +61,5 @@ func TestStartAmongBusyPeers(t *testing.T) {
 		agent, err := Start(cfg)
 		require.NoError(t, err)
 		require.NoError(t, agent.Close())
-	}
-}
-
-// A server whose port strangers can reach says so at each start, unless they would need the gossip key.
-func TestWarningOfStrangers(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		bind, key string
-		lenient   bool
-		warns     bool
-	}{{"127.0.0.1", "", false, false}, {"0.0.0.0", "", false, true}, {"0.0.0.0", keyA, false, false}, {"0.0.0.0", keyA,
-		true, true}} {
-		var log bytes.Buffer
-		loopback := netip.MustParseAddr("127.0.0.1")
-		cfg := Config{Bind: netip.MustParseAddr(c.bind), Advertise: loopback, BindLAN: loopback, ServerPort: port(t),
-			SerfPort: port(t), SerfWANPort: -1,
-			EncryptKey: c.key,
-			Log:        hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &sync.Mutex{}})}
-		cfg.Node = node.Config{Name: "own", Server: true}
-		cfg.Node.LAN.AcceptPlaintext = c.lenient
-		agent, err := Start(cfg)
-		require.NoError(t, err)
-		require.NoError(t, agent.Close())
-		require.Equal(t, c.warns, strings.Contains(log.String(), "the server port is unauthenticated"), "%+v: %s", c, &log)
 	}
 }

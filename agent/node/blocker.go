@@ -29,6 +29,7 @@ const (
 	NoServer           BlockerKind = "no-server"
 	ClusterGone        BlockerKind = "cluster-gone"
 	NotBootstrapped    BlockerKind = "not-bootstrapped"
+	FoundingRefused    BlockerKind = "founding-refused"
 	WaitsForLost       BlockerKind = "waits-for-lost"
 	RecoveryIncomplete BlockerKind = "recovery-incomplete"
 	DataLost           BlockerKind = "data-lost"
@@ -243,6 +244,8 @@ func (b *bootstrap) blocker() Blocker {
 		}
 		return Blocker{WaitsForLost, "this server does not bootstrap, because it has seen a cluster whose servers may " +
 			"come back", "start them, or finish their recovery. If all of them are lost for good, " + giveUp, facts}
+	case n.cfg.RefusesToFound() && (n.cfg.Alone() || len(set) > 0):
+		return FoundingRefusal()
 	case n.cfg.Alone():
 		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
 			"it bootstraps one by itself if none of them has one", nil}

@@ -61,6 +61,10 @@ type Config struct {
 	Expect    int
 	// AskFirst: before this server forms a cluster alone, the driver asks other members, and then calls FormCluster.
 	AskFirst bool
+	// Exposed is Exposure.Exposed for this server. It then founds no cluster, and lets no upgrade finish.
+	Exposed bool
+	// HasInitialState: the driver loads a snapshot into the new cluster, which thus continues an existing cluster.
+	HasInitialState bool
 	// InMemory: the driver keeps this server's log and state only until the process exits.
 	InMemory bool
 	// SetAside: this server has set damaged data aside. If it is empty, that may be all that is left of its cluster.

@@ -19,6 +19,10 @@ func (n *Node) Reload(c Config) error {
 	if n.server != nil {
 		n.server.led.Config = n.cfg.duties()
 	}
+	if n.server != nil && c.Exposed != n.cfg.Exposed {
+		n.cfg.Exposed = c.Exposed
+		n.server.bootstrap.decideAgain()
+	}
 	if n.server != nil && c.Replaces != n.identity.Replaces {
 		n.cfg.Replaces, n.identity.Replaces = c.Replaces, c.Replaces
 		n.identity.advertise()

@@ -26,7 +26,7 @@ type bootstrap struct {
 	writing bool   // the first entry is being written; Raft must not see messages meanwhile
 	done    bool   // this server has a cluster
 	told    bool   // and gossip says so
-	yielded bool   // it formed no cluster alone, because other servers have one
+	yielded bool   // it formed no cluster alone, because it held back
 	saved   string // SavedServers
 
 	promise string // the set that it gave its promise for, "" none
@@ -82,6 +82,12 @@ func (b *bootstrap) awaited() (names []string, waits bool) {
 	return b.s.n.identity.Awaited()
 }
 
+// holdsBack tells whether this server must not form a cluster now.
+func (b *bootstrap) holdsBack() bool {
+	_, waits := b.awaited()
+	return waits || b.s.n.cfg.RefusesToFound()
+}
+
 // giveUp is force-leave for a former server. It tells whether the name is of one.
 func (b *bootstrap) giveUp(name string) bool {
 	known := !b.hasCluster() && b.s.n.identity.GiveUp(name)
@@ -124,7 +130,7 @@ func (b *bootstrap) tick() {
 		if b.hasCluster() {
 			return
 		}
-		if _, b.yielded = b.awaited(); !b.yielded {
+		if b.yielded = b.holdsBack(); !b.yielded {
 			b.form([]string{b.s.n.cfg.ID})
 		}
 		return
@@ -180,7 +186,7 @@ func (b *bootstrap) check() {
 	if s.n.cfg.Expect < 2 || b.waiting != nil || b.hasCluster() {
 		return
 	}
-	if _, waits := b.awaited(); waits {
+	if b.holdsBack() {
 		if b.set != nil {
 			b.release()
 		}
@@ -309,7 +315,7 @@ func (b *bootstrap) onPromise(from string, attempt uint64, resp *wire.Response) 
 	if len(b.waiting) > 0 || b.hasCluster() {
 		return
 	}
-	if _, waits := b.awaited(); waits { // it has met the pool of a cluster meanwhile
+	if b.holdsBack() { // it has met the pool of a cluster meanwhile
 		b.release()
 		return
 	}
@@ -346,6 +352,8 @@ func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 		refuse("already part of a cluster")
 	case waits:
 		refuse("it has seen a cluster whose servers may come back")
+	case n.cfg.RefusesToFound():
+		refuse(ExposedCause + ": " + ExposedRemedy)
 	case b.promise == want && slices.Index(p.Set, p.ID) > 0 && p.ID != n.cfg.ID:
 		wish := wire.Bootstrap{ID: p.Set[0], Set: p.Set, Attempt: p.Attempt}
 		b.ask(p.ID, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {

@@ -84,7 +84,7 @@ func (s *server) whoAreYou(c *call, p *wire.WhoAreYou) {
 	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.hasLeader(), LastContact: s.stateAge(),
 		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
 			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left, Ages: ages, Conn: conn,
-			Condition: condition, Writes: s.n.calls.UnderWay(p.Writes)}})
+			Condition: condition, Writes: s.n.calls.UnderWay(p.Writes), Exposed: s.n.cfg.Exposed}})
 	s.checkups.ask(raft.ID(p.AskBack))
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"concord/agent/node/forward"
@@ -85,6 +86,11 @@ func (l leadership) endRollCall(c *call, servers []raft.Server, told []*wire.Res
 			return
 		}
 	}
+	if names := l.exposedServers(told); len(names) > 0 {
+		n.calls.Respond(c, needsUpgrade("the upgrade cannot be finished: at "+strings.Join(names, ", ")+", "+ExposedCause+
+			": "+ExposedRemedy))
+		return
+	}
 	if levels.Stored() < n.cfg.Level {
 		from := levels.Allowed()
 		if levels.propose(wire.Levels{Allowed: n.cfg.Level, Final: true}) != nil {
@@ -115,6 +121,21 @@ func (l leadership) objection(id raft.ID, resp *wire.Response) string {
 		return "the server " + name + " runs an earlier release: upgrade all servers first"
 	}
 	return ""
+}
+
+// exposedServers names the exposed servers among this server and those that have responded to a roll call. Such a server
+// always starts with its data, so the end of an upgrade is where its operator has to choose.
+func (l leadership) exposedServers(told []*wire.Response) (names []string) {
+	if l.n.cfg.Exposed {
+		names = append(names, l.n.cfg.Name)
+	}
+	for _, resp := range told {
+		if resp != nil && resp.Code == wire.OK && resp.Reply.Exposed {
+			names = append(names, resp.Reply.Servers[0].Node)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // confirmFinish responds to the calls that wait, once the raised level is applied.

@@ -54,9 +54,11 @@ func (h *host) upgradeStatus() *wire.Upgrade {
 func (h *host) storedLevel() int { return int(level.OfCommand(h.machine.Applied().Newest)) }
 
 // newFormat is a command with a field of this release's level.
-func newFormat() []byte {
+func newFormat() []byte { return ofFormat(level.Newest) }
+
+func ofFormat(needs uint8) []byte {
 	w := field.Writer(field.Wire, []byte{wire.Version})
-	w.Record(&catalog.AnyCommand{Command: &catalog.Register{Node: "n", Address: "a"}, Needs: level.Newest})
+	w.Record(&catalog.AnyCommand{Command: &catalog.Register{Node: "n", Address: "a"}, Needs: needs})
 	return w.Written()
 }
 
@@ -187,7 +189,7 @@ func TestTheGateLooksIntoCommands(t *testing.T) {
 
 func TestALeaderRaisesAnOutdatedFormatBeforeItsFirstCommand(t *testing.T) {
 	t.Parallel()
-	c := newClusterOf(t, 3, 0, ofRelease(former))
+	c := newClusterOf(t, 3, 0, func(cfg *Config) { cfg.Level, cfg.OldestLevel = level.Required-1, level.Required-1 })
 	require.True(t, c.boss().put("old").Result.OK)
 	c.pass(time.Second)
 	for _, h := range c.hosts {
@@ -195,12 +197,14 @@ func TestALeaderRaisesAnOutdatedFormatBeforeItsFirstCommand(t *testing.T) {
 	}
 	for _, h := range c.hosts {
 		cfg := h.cfg
-		cfg.Level, cfg.OldestLevel = 0, 0
+		cfg.Level, cfg.OldestLevel, cfg.Exposed = 0, 0, true // which stops only an operator's finish
 		h.boot(cfg)
 	}
-	require.True(t, c.hosts[0].writesNewFormat().Result.OK, "it waits for the leader, and is not refused")
+	require.True(t, c.hosts[0].ask(&wire.Request{Command: ofFormat(level.Required)}).Result.OK,
+		"it waits for the leader, and is not refused")
+	require.Equal(t, level.Required, c.boss().storedLevel(), "the rollback to that release stays possible")
 	commands := c.boss().commands
-	first, err := wire.DecodeLevels(commands[slices.IndexFunc(commands, isNewer)])
+	first, err := wire.DecodeLevels(commands[slices.IndexFunc(commands, func(p []byte) bool { return wire.CommandKind(p) >= level.Required })])
 	require.NoError(t, err)
 	require.Equal(t, wire.Levels{Allowed: level.Required, Final: true}, first)
 	require.True(t, c.boss().hasKey("old"))

@@ -252,6 +252,8 @@ type Reply struct {
 	Level uint8
 	// Left answers WhoAreYou, too: the server has left the gossip pool, and waits for its removal.
 	Left bool
+	// Exposed answers WhoAreYou, too: the server's ACLs deny, but it lets any host join as a server.
+	Exposed bool
 	// Ages answers WhoAreYou.Waiting: for how long the blocking stale reads for each datacenter may have missed commits.
 	Ages []time.Duration
 	// Conn comes with Ages. It is the server's number for the connection that the probe took.

@@ -52,6 +52,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.Optional(c, &r.CATrouble)
 	c.Rare()
 	field.Optional(c, &r.Stall)
+	c.Rare()
+	c.Bool(&r.Exposed)
 }
 
 // CATrouble is what the leader's last check of the mesh CA has found.

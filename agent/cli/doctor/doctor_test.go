@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/node"
 	"concord/agent/node/datadir"
 	"concord/agent/node/recovery"
 	"concord/internal/test/golden"
@@ -194,6 +195,7 @@ func faulty(t *testing.T) map[string]struct {
 			handshakes, `[]`, `[{"Server":"10.0.0.2:8300","Error":"expired","Open":true,"SecondsLeft":90}]`),
 		"data-lost":        reports("data-lost"),
 		"not-bootstrapped": reports("not-bootstrapped"),
+		"founding-refused": reports("founding-refused"),
 		"no-server":        reports("no-server"),
 		"no-leader":        one("a knows no leader, and no reason for that.", headless...),
 		"state-missing":    reports("state-missing"),
@@ -250,6 +252,7 @@ func faulty(t *testing.T) map[string]struct {
 			`"deny"`, `"allow"`),
 		"gossip-open": one("a does not encrypt gossip, so any host in the network can join or disrupt the cluster.",
 			self, `"encrypted":"true"`, `"encrypted":"false"`),
+		"server-exposed": one("At a, "+node.ExposedCause+".", self, `"ACLsEnabled"`, `"BindAddr":"0.0.0.0","ACLsEnabled"`),
 		"versions-mixed": one("The agents have different versions: 1.21.0 on c; 1.22.0 on a, b.",
 			"/v1/agent/members", memberJSON("c"),
 			strings.Replace(memberJSON("c"), "1.22", "1.21", 1)),

@@ -120,6 +120,7 @@ var rules = []rule{
 		"Start the old servers, or finish their recovery. Only if all are lost for good, stop the new ones, empty their " +
 			"data directories, and put a backup into each as initial.snap. Then start them with replaces_cluster set to " +
 			"that cluster's ID. Without a backup they form an empty cluster."},
+	foundingRefusedRule,
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
 		each(blocked(node.NotBootstrapped)), nil,
 		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join. " +
@@ -291,6 +292,7 @@ var rules = []rule{
 		"Set acl.enabled and acl.default_policy = \"deny\", or bind the API to loopback with client_addr."},
 	{"gossip-open", Warning, "Gossip is not encrypted, and other hosts can reach it.", each(plainGossip), nil,
 		"Generate a gossip key with 'PROGRAM keygen', and set it as encrypt on all agents."},
+	exposedServerRule,
 	{"server-removed", Warning, "A server is not in the Raft configuration on its own disk.", nil, removed,
 		"Start it: it rejoins if it reaches the other servers. If it does not rejoin, " +
 			"move its data directory aside first." + invitation},

@@ -78,11 +78,10 @@ type self struct {
 		Server                                           bool
 	}
 	DebugConfig struct {
-		DevMode             bool
-		ACLsEnabled         bool
-		ACLResolverSettings struct{ ACLDefaultPolicy string }
-		AdvertiseAddrLAN    string
-		ClientAddrs         []string
+		Protection
+		DevMode          bool
+		AdvertiseAddrLAN string
+		ClientAddrs      []string
 	}
 	Stats map[string]map[string]string
 }

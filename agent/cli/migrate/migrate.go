@@ -34,14 +34,15 @@ type agent struct {
 		Server                        bool
 	}
 	DebugConfig struct {
+		doctor.Protection
 		PrimaryDatacenter, VersionMetadata string
 		ConsulRaftElectionTimeout          string
 		LeaveOnTerm, SkipLeaveOnInt        bool
-		ACLsEnabled, ACLTokenReplication   bool
+		ACLTokenReplication                bool
 		ConnectCAConfig                    map[string]any
 		DefaultIntentionPolicy             string
-		ACLResolverSettings                struct{ ACLDefaultPolicy string }
 	}
+	Stats map[string]map[string]string
 }
 
 // datacenter is what Consul says of itself, and what the rehearsal has shown.

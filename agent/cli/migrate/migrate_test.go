@@ -101,6 +101,28 @@ func TestProblems(t *testing.T) {
 	}
 }
 
+// The migration goes on, so this is no problem.
+func TestExposedServers(t *testing.T) {
+	t.Parallel()
+	const denies = `"ACLsEnabled": true, "ACLResolverSettings": {"ACLDefaultPolicy": "deny"}, "BindAddr": "10.0.0.1"`
+	const key = `}, "Stats": {"serf_lan": {"encrypted": "true"}`
+	for settings, exposed := range map[string]bool{
+		denies:       true,
+		denies + key: true, // plaintext is still accepted
+		denies + `, "StaticRuntimeConfig": {"EncryptVerifyIncoming": true}`:                         true,
+		denies + `, "StaticRuntimeConfig": {"EncryptVerifyIncoming": true}` + key:                   false,
+		denies + `, "TLS": {"InternalRPC": {"VerifyIncoming": true, "VerifyServerHostname": true}}`: false,
+		denies + `, "EncryptVerifyIncoming": true` + key:                                            false,
+		denies + `, "VerifyIncomingRPC": true, "VerifyServerHostname": true`:                        false,
+		`"ACLsEnabled": true, "ACLDefaultPolicy": "deny", "BindAddr": "0.0.0.0"`:                    true,
+		`"ACLsEnabled": true, "ACLDefaultPolicy": "deny", "BindAddr": "127.0.0.1"`:                  false,
+	} {
+		problems, notes := check(t, nil, healthy("a", consul{self: serverSays("a", "dc1", `"SkipLeaveOnInt": true, `+settings)}))
+		require.Empty(t, problems)
+		require.Equal(t, exposed, notes["server-exposed"] != "", settings)
+	}
+}
+
 func TestNoVerdictWithoutAnswers(t *testing.T) {
 	t.Parallel()
 	for want, agents := range map[string][]API{

@@ -52,6 +52,9 @@ var rules = []rule{
 	{"traffic-may-stop", doctor.Note, func(d *datacenter) string { return list("may stop traffic", d.traffic) },
 		"Concord treats them differently than Consul. Decide about each line before you migrate, although the exit " +
 			"code does not depend on them."},
+	{"server-exposed", doctor.Note, exposedServers,
+		"Concord starts them with initial.snap. But it bootstraps no empty cluster, and refuses 'operator upgrade finish', " +
+			"until you " + node.ExposedRemedy + ". Consul does not know that key."},
 	{"settings-unchecked", doctor.Note, unreadSettings,
 		"Give each argument of 'consul agent' with -agent-arg, as in -agent-arg=-config-dir=/etc/consul.d."},
 	{"servers-unchecked", doctor.Note, uncheckedServers,
@@ -159,6 +162,12 @@ func singleVoter(d *datacenter) string {
 func leavingServers(d *datacenter) string {
 	return named("These servers leave the cluster when they are stopped: %s.", d.asked(func(a *agent) bool {
 		return a.Config.Server && (a.DebugConfig.LeaveOnTerm || !a.DebugConfig.SkipLeaveOnInt)
+	}))
+}
+
+func exposedServers(d *datacenter) string {
+	return named("At %s, "+node.ExposedCause+".", d.asked(func(a *agent) bool {
+		return a.Config.Server && a.DebugConfig.Exposed(a.Stats)
 	}))
 }
 

@@ -19,6 +19,8 @@ var systemTierAdvice = []string{
 	"message/peers.json is also on the replacements/open, replaced",
 	"recovery-incomplete/give the file to the other survivor/open",
 	"server-replaced/move it aside/secure",
+	"founding-refused/key/open",
+	"founding-refused/waiver/open",
 	"two-clusters/keep the recovery that is behind/open",
 	"waits-for-lost/give them up/open, replaced",
 	"cluster-gone/set replaces_cluster/open",

@@ -43,7 +43,7 @@ var (
 )
 
 var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salvageRemedies, identityRemedies,
-	emptyRemedies, refusalRemedies, logEndRemedies)
+	emptyRemedies, refusalRemedies, logEndRemedies, foundingRemedies)
 
 // otherTopics has doctor's findings that are not about quorum, identity or recovery.
 var otherTopics = map[string]string{
@@ -68,6 +68,8 @@ var otherTopics = map[string]string{
 	"ACL rules": "acl-rule-ignored policies-unchecked",
 
 	"DNS, whose remedy acl_hidden_test.go follows": "dns-token-denied",
+
+	"the server port, whose remedy exposure_test.go follows": "server-exposed",
 
 	"checks, whose remedy check_taken_test.go follows": "check-taken",
 

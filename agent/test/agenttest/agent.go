@@ -34,7 +34,8 @@ type Agent struct {
 	Host    *memnet.Host
 	IP      netip.Addr // bind_addr
 	DataDir string
-	// Config has pieces of HCL, as for the flag -hcl. Later ones win, and all else has the shipped defaults.
+	// Config has pieces of HCL, as for the flag -hcl. Later ones win, and all else has the shipped defaults,
+	// except that allow_unauthenticated_servers is set.
 	Config []string
 	// Flags are further arguments, for what no file can say: -dev.
 	Flags []string
@@ -79,7 +80,8 @@ func (w *World) NewAgent(name string, hcl ...string) *Agent {
 }
 
 func (a *Agent) load() (config.Runtime, error) {
-	args := []string{"-node", a.Name, "-bind", a.IP.String(), "-data-dir", a.DataDir}
+	args := []string{"-node", a.Name, "-bind", a.IP.String(), "-data-dir", a.DataDir,
+		"-hcl", "allow_unauthenticated_servers = true"} // the network in memory has only the test's hosts
 	for _, piece := range a.Config {
 		args = append(args, "-hcl", piece)
 	}

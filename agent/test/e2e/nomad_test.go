@@ -114,7 +114,7 @@ func startNomadSite(t *testing.T, program string) *nomadSite {
 	t.Setenv("PATH", "/run/bin:"+os.Getenv("PATH"))
 	s := &nomadSite{}
 	s.envoy, _ = exec.LookPath("envoy")
-	config := object{"bind_addr": machineAddress, "log_level": "info", "disable_update_check": true, "acl": object{
+	config := object{"bind_addr": machineAddress, "encrypt": firstKey, "log_level": "info", "disable_update_check": true, "acl": object{
 		"enabled": true, "default_policy": "deny",
 		"tokens": object{"initial_management": management, "agent": management}}}
 	s.server, s.agent = testcluster.NewAgent(t, "server-1", config), testcluster.NewAgent(t, "client-1", config)
