@@ -102,6 +102,10 @@ func Validate(paths []string, format string) ([]string, error) {
 	b := newBuilder(false)
 	b.filesOnly = true
 	rt, warnings, err := b.merge(sources, append(warnings, notes...), problems)
+	if damaged := damagedBundles(&rt.Agent.TLS); len(damaged) > 0 {
+		problems, _ = errors.AsType[Problems](err)
+		err = append(problems, damaged...)
+	}
 	if rt.Agent.Node.Server && hasConsulsLog(rt.Agent.DataDir) {
 		warnings = append(warnings, "data_dir has the state of a Consul server. Concord neither federates nor peers with "+
 			"Consul, and some records may not move: run 'migrate check' before you stop Consul")

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"concord/internal/ca"
-	"concord/internal/text/usertext"
+	"concord/internal/text/bundle"
 )
 
 // These errors report settings that cannot work. They have Consul's text where Consul has such an error.
@@ -238,9 +238,9 @@ func load(s Settings, enrolled *Enrolled, asks bool) (section, error) {
 	case (s.CertFile == "") != (s.KeyFile == ""):
 		return out, ErrHalf
 	case s.CertFile != "":
-		cert, err := usertext.ReadKeyPair(s.CertFile, s.KeyFile)
+		cert, err := bundle.ReadKeyPair(s.CertFile, s.KeyFile)
 		if err != nil {
-			if _, named := errors.AsType[*fs.PathError](err); !named {
+			if _, named := errors.AsType[*fs.PathError](err); !named && !errors.Is(err, bundle.ErrDamaged) {
 				err = fmt.Errorf("%w (in %s or %s)", err, s.CertFile, s.KeyFile)
 			}
 			return out, fmt.Errorf("Failed to load cert/key pair: %w", err)
@@ -260,30 +260,38 @@ func load(s Settings, enrolled *Enrolled, asks bool) (section, error) {
 	return out, nil
 }
 
+// CAFiles lists the files with the CA certificates to trust. With an error it returns the files that it has found.
+func (s Settings) CAFiles() (files []string, err error) {
+	if s.CAFile != "" {
+		return []string{s.CAFile}, nil
+	}
+	if s.CAPath == "" {
+		return nil, nil
+	}
+	err = filepath.WalkDir(s.CAPath, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := os.Stat(path) // Kubernetes has links to folders there
+		if err == nil && !info.IsDir() {
+			files = append(files, path)
+		}
+		return err
+	})
+	return files, err
+}
+
 // authorities reads the certificates to trust, as PEM.
 func authorities(s Settings) (all []byte, err error) {
-	files := []string{s.CAFile}
-	if s.CAFile == "" {
-		if s.CAPath == "" {
-			return nil, nil
-		}
-		files = nil
-		err := filepath.WalkDir(s.CAPath, func(path string, _ fs.DirEntry, err error) error {
-			if err != nil {
-				return err
-			}
-			info, err := os.Stat(path) // Kubernetes has links to folders there
-			if err == nil && !info.IsDir() {
-				files = append(files, path)
-			}
-			return err
-		})
-		if err != nil {
-			return nil, fmt.Errorf("Error loading from %s: %w", s.CAPath, err)
-		}
+	files, err := s.CAFiles()
+	if err != nil {
+		return nil, fmt.Errorf("Error loading from %s: %w", s.CAPath, err)
 	}
 	for _, name := range files {
-		text, err := usertext.ReadPEM(name)
+		text, err := bundle.Read(name)
+		if errors.Is(err, bundle.ErrDamaged) {
+			return nil, err
+		}
 		if err != nil {
 			return nil, fmt.Errorf("Error loading from %s: %w", name, err)
 		}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/text/bundle"
 	"concord/internal/text/usertext"
 	"concord/transport/network"
 )
@@ -142,7 +143,7 @@ func (o Options) tls() (*tls.Config, error) {
 		return nil, errors.New("both client cert and client key must be provided")
 	}
 	if o.ClientCert != "" {
-		cert, err := usertext.ReadKeyPair(o.ClientCert, o.ClientKey)
+		cert, err := bundle.ReadKeyPair(o.ClientCert, o.ClientKey)
 		if err != nil {
 			return nil, err
 		}
@@ -176,7 +177,7 @@ func Authorities(file, folder string) (all []byte, err error) {
 		}
 	}
 	for _, name := range files {
-		text, err := usertext.ReadPEM(name)
+		text, err := bundle.Read(name)
 		if err != nil {
 			return nil, fmt.Errorf("Error loading CA File: %w", err)
 		}

@@ -19,7 +19,7 @@ func (c *validateCommand) Help() string {
 
   Reads configuration files, and the .json and .hcl files in directories, as the agent does, and reports every problem.
   The exit code is 0 if there is none. What depends on this host, such as its interfaces and directories, is only a
-  warning.
+  warning. The files of certificates are checked for damaged PEM blocks, if they are readable here.
 
       $ PROGRAM validate /etc/concord.d
 

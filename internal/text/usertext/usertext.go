@@ -3,7 +3,6 @@ package usertext
 
 import (
 	"bytes"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -87,17 +86,4 @@ func ReadPEM(path string) ([]byte, error) {
 		return text, nil
 	}
 	return text, err
-}
-
-// ReadKeyPair is tls.LoadX509KeyPair with ReadPEM.
-func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := ReadPEM(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := ReadPEM(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
 }
