@@ -59,6 +59,9 @@ func (r *Rights) readsNothingOf(q Query) bool {
 	case *OverviewQuery:
 		return q.Bare && none(acl.Operator) || !q.Bare && none(acl.Node)
 	case *MeshGatewaysQuery:
+		if q.Registers != "" {
+			return !r.Allows(acl.Service, acl.Write, q.Registers)
+		}
 		return q.Whole && none(acl.Operator) || !q.Whole && none(acl.Node)
 	case *UsageQuery:
 		return none(acl.Operator)

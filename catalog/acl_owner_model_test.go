@@ -166,6 +166,11 @@ func (j *judgement) owns(v rowVersion) bool {
 		return j.by.writes(acl.ACL, "")
 	case tableConfig, tableRoots, tableLockDelays:
 		return j.by.writes(acl.Operator, "")
+	case tableGatewayNames: // it belongs to the instance that leaves, whose row is judged
+		return !v.stored && slices.ContainsFunc(j.changed, func(w rowVersion) bool {
+			s, ok := w.record.(*NodeService)
+			return ok && w.stored && s.Kind == KindMeshGateway && fold(s.Service) == v.key[1:]
+		})
 	case tablePeerings, tableImported:
 		return j.by.writes(acl.Peering, "")
 	}

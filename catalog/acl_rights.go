@@ -111,6 +111,11 @@ func (d *Denied) Error() string { return d.why }
 // Deny returns the denial that another agent has worded.
 func Deny(why string) error { return &Denied{why} }
 
+// explained adds a sentence to a denial.
+func explained(denial error, why string) error {
+	return Deny(strings.TrimSuffix(denial.Error(), ".") + ". " + why)
+}
+
 // ErrNoToken says that there is no token with the secret of a request, or that it has expired.
 var ErrNoToken = &Denied{"ACL not found"}
 
@@ -425,7 +430,7 @@ func (g *Guarded) refuse(a *applier) *Result {
 	if rights == nil || rights.endedAt(g.Time) {
 		return &Result{Err: ErrNoToken.Error(), Denied: true}
 	}
-	if a.time = g.Time; a.format < SinceOwners {
+	if a.time, a.datacenter = g.Time, g.Client.Datacenter; a.format < SinceOwners {
 		earlier := *rights
 		earlier.may = rights.may.AsInConcord6()
 		rights = &earlier

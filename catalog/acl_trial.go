@@ -15,7 +15,7 @@ func (*Trial) effort() Effort                    { return Light }
 func (*Trial) redact(s *redactor, value any) any { return s.demand(value, acl.ACL, acl.Write, "") }
 
 func (t *Trial) run(r *reader) Answer {
-	a := &applier{reader: *r, format: level.Newest}
+	a := &applier{reader: *r, format: level.Newest, beforeLog: true}
 	refused := t.refuse(a)
 	if refused == nil {
 		refused = a.permitCode(t.Command)

@@ -16,11 +16,14 @@ func (w *WriteConfigEntry) permit(a *applier, by *Rights) error {
 			return err
 		}
 	}
-	return nil
+	return a.permitChains(by, w.Entry.Kind, w.Entry.Name, &w.Entry)
 }
 
 func (d *DeleteConfigEntry) permit(a *applier, by *Rights) error {
-	return a.permitEntry(by, d.Kind, d.Name)
+	if err := a.permitEntry(by, d.Kind, d.Name); err != nil {
+		return err
+	}
+	return a.permitChains(by, d.Kind, d.Name, nil)
 }
 
 // permitEntry tells why a client may not write or delete an entry. The catalog finds an entry in any case of letters, so

@@ -75,6 +75,9 @@ type applier struct {
 	by    *Rights       // of the client; nil: the servers themselves do it
 	time  time.Time     // when the leader took a client's command in
 
+	datacenter string // of the server that took it in
+	beforeLog  bool   // the command is only tried, so no other server has to decide in the same way
+
 	recorder
 
 	writer   field.Coder

@@ -60,6 +60,8 @@ const (
 	tableSessionChecks byte = 0x34 // node, name of a session, check ID -> key in tableChecks
 
 	tableTokenUses byte = 0x35 // accessor -> tokenUse
+
+	tableGatewayNames byte = 0x39 // service -> MeshGatewayName
 )
 
 const (

@@ -349,6 +349,8 @@ var tables = [...]func(k, value []byte) (row, error){
 	tableSessionChecks: pointerRow(tableChecks),
 
 	tableTokenUses: localRow[tokenUse],
+
+	tableGatewayNames: archivedRow[MeshGatewayName],
 }
 
 // kinds is such a list.

@@ -119,7 +119,8 @@ func TestEveryTableIsTakenOver(t *testing.T) {
 			Roots: []*Root{{ID: "r", Active: true}}}},
 		&WriteConfigEntry{Entry: ConfigEntry{Kind: "service-resolver", Name: "web",
 			Text: `{"Kind":"service-resolver","Redirect":{"Service":"db"}}`}},
-		&WritePeering{aPeering}, &WriteImported{idA, Imported{Peer: "east", Service: "web", Instances: webAbroad(1)}}} {
+		&WritePeering{aPeering}, &WriteImported{idA, Imported{Peer: "east", Service: "web", Instances: webAbroad(1)}},
+		meshGateway("gw", "gw"), &Deregister{Node: "n", ServiceID: "gw"}} {
 		m.apply(t, uint64(i+1), c)
 	}
 	listed := 0

@@ -15,17 +15,38 @@ var meshGateways = topicMesh("")
 type MeshGatewaysQuery struct {
 	// Whole shows operators all of them, and others nothing.
 	Whole bool
+	// Registers asks, in place of the list, whether the client may register a mesh gateway with this name. The result is
+	// empty, or a denial.
+	Registers string
 }
 
 func (q *MeshGatewaysQuery) Fields(c *field.Coder) {
 	c.Rare()
 	c.Bool(&q.Whole)
+	c.Rare()
+	c.String(&q.Registers)
 }
 
 func (*MeshGatewaysQuery) topics() []Topic { return []Topic{meshGateways} }
-func (*MeshGatewaysQuery) effort() Effort  { return Kept }
+
+func (q *MeshGatewaysQuery) effort() Effort {
+	if q.Registers != "" { // no topic covers the history
+		return Heavy
+	}
+	return Kept
+}
 
 func (q *MeshGatewaysQuery) redact(s *redactor, v any) any {
+	if q.Registers != "" {
+		if s.demand(nil, acl.Service, acl.Write, q.Registers); s.denied == nil {
+			known := ""
+			for _, i := range v.([]*CheckServiceNode) {
+				known = i.Service.Service
+			}
+			s.denied = s.needGateway(q.Registers, known)
+		}
+		return []*CheckServiceNode{}
+	}
 	if q.Whole {
 		return s.demand(v, acl.Operator, acl.Read, "")
 	}
@@ -33,6 +54,13 @@ func (q *MeshGatewaysQuery) redact(s *redactor, v any) any {
 }
 
 func (q *MeshGatewaysQuery) run(r *reader) Answer {
+	if q.Registers != "" { // redact needs only the known name
+		known := q.Registers
+		if !r.mayHaveBeenGateway(known) {
+			known = r.gatewayName(known)
+		}
+		return r.answer(q, []*CheckServiceNode{{Node: &Node{}, Service: &NodeService{Service: known}}})
+	}
 	var names []string
 	r.scan(key(tableServices), func(k, record []byte) bool {
 		if string(r.kindOf(record)) == KindMeshGateway {

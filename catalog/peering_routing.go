@@ -67,17 +67,22 @@ func (r *reader) callers(service, datacenter string) (peers []string) {
 
 // leads tells whether peers that call an exported service are sent to another one.
 func leads(s entry.State, exported, service, datacenter string) bool {
+	named := func(target string) bool { return strings.EqualFold(target, service) }
+	return slices.ContainsFunc(peerTargets(s, exported, datacenter), named)
+}
+
+// peerTargets are the services that peers are sent to when they call an exported service, sorted.
+func peerTargets(s entry.State, exported, datacenter string) (services []string) {
 	chain, err := entry.Compile(s, exported, entry.ChainOptions{Datacenter: datacenter})
 	if err == nil {
 		chain, _, err = chain.ForPeers()
 	}
 	if err != nil {
-		return false
+		return nil
 	}
 	for _, t := range chain.Targets {
-		if strings.EqualFold(t.Service, service) {
-			return true
-		}
+		services = append(services, t.Service)
 	}
-	return false
+	slices.Sort(services)
+	return services
 }

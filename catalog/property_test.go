@@ -252,7 +252,7 @@ func checkEmptied(t *rapid.T, m *machine, index uint64) {
 		m.apply(t, index+7, &WriteAuthority{*a})
 	}
 	require.Empty(t, m.dump(t, tableNodes, tableIndexes))
-	require.Empty(t, m.dump(t, tableConfig+1, LastKey))
+	require.Empty(t, m.dump(t, tableConfig+1, tableGatewayNames)) // those are remembered for good
 	r := reader{view: m.store}
 	r.scan([]byte{tableIndexes}, func(k, v []byte) bool {
 		got, err := decodeIndex(v)

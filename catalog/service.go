@@ -378,6 +378,7 @@ func (a *applier) putService(n *Node, s *NodeService) {
 		if sameBody(encode(s), encode(old)) {
 			return
 		}
+		a.rememberGateway(old)
 	}
 	a.noteService(n.Node, old, s)
 	primary := serviceKey(part, s)
@@ -429,6 +430,7 @@ func (a *applier) deleteService(n *Node, s *NodeService) {
 		a.deleteCheck(part, check)
 	}
 	a.noteDeregistration(serviceChange(n.Node, s), s, checks)
+	a.rememberGateway(s)
 	a.delete(serviceKey(part, s))
 	a.delete(key(tableNodeServices, part, fold(s.ID)))
 	a.forgetService(part, s)

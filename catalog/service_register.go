@@ -97,6 +97,9 @@ func (c *Register) permit(a *applier, by *Rights) error {
 		if err := a.permitService(by, c.Node, service); err != nil {
 			return err
 		}
+		if err := a.permitGateway(by, service); err != nil {
+			return err
+		}
 	}
 	for _, check := range checks {
 		if service == nil || !sameName(check.ServiceID, service.ID) {

@@ -19,7 +19,7 @@ type SnapshotQuery struct {
 	Cursor []byte
 	// ACLs leaves out all but the tables that other datacenters copy.
 	ACLs bool
-	// Level is the format level of the reader's release. Servers of concord.7 need it.
+	// Level is the format level of the reader's release.
 	Level uint8
 	// Keep says that the last page is not the end of the reading: the reader may go back, and sends ReleaseSnapshot.
 	Keep bool
@@ -37,6 +37,9 @@ func (q *SnapshotQuery) Releases() bool { return len(q.Cursor) > 0 && q.Cursor[0
 func (q *SnapshotQuery) Range() (from, to []byte) {
 	if q.ACLs {
 		return key(tableTokens), key(tableAuthMethods)
+	}
+	if q.Level == level.Concord7 { // such an agent would fail at a table that it does not know
+		return []byte{FirstKey}, key(tableGatewayNames)
 	}
 	return []byte{FirstKey}, []byte{LastKey}
 }

@@ -44,6 +44,7 @@ var lossKinds = map[byte]lossKind{
 	tableVirtual:       {name: "virtual address", parts: 1},
 	tableConfigEntries: {name: "config entry", parts: 1, guards: true},
 	tablePeerings:      {name: "peering"},
+	tableGatewayNames:  {name: "name of a former mesh gateway", parts: 1},
 }
 
 // Losses names the rows from one key to another, with both. It leaves out those that follow from others.

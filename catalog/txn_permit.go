@@ -60,7 +60,10 @@ func (a *applier) permitOp(op *TxnOp, ops []TxnOp) error {
 		return a.permitNode(by, op.Node.Node, op.Node.ID)
 	case op.Service != nil:
 		s, _ := normalized(&Register{Node: op.ServiceNode, Service: op.Service})
-		return a.permitService(by, op.ServiceNode, s)
+		if err := a.permitService(by, op.ServiceNode, s); err != nil || op.Verb != TxnSet && op.Verb != TxnCAS {
+			return err
+		}
+		return a.permitGateway(by, s)
 	}
 	_, checks := normalized(&Register{Node: op.Check.Node, Check: op.Check})
 	err := a.permitOwner(by, op.Check.Node, checks[0])

@@ -353,14 +353,22 @@ func (c *authorizedAgent) Change(ctx context.Context, f endpoint.AgentChange) er
 	if c.given {
 		own = []byte(c.token)
 	}
+	gateways := map[string]error{}
 	try := func(sidecar *catalog.Rights) error {
-		return c.agent.change(ctx, c.from.Address, func(now time.Duration, s *local.State) error {
-			if c.agent.cfg.Node.ACL.Enabled {
-				s.Caller(c.token)
+		for {
+			err := c.agent.change(ctx, c.from.Address, func(now time.Duration, s *local.State) error {
+				if c.agent.cfg.Node.ACL.Enabled {
+					s.Caller(c.token)
+				}
+				return f(authorizedChange{now: now, state: s, by: rights, node: c.agent.cfg.Node.Name, token: own,
+					sidecar: sidecar, gateways: gateways})
+			})
+			name, unknown := errors.AsType[unknownGateway](err)
+			if !unknown {
+				return err
 			}
-			return f(authorizedChange{now: now, state: s, by: rights, node: c.agent.cfg.Node.Name, token: own,
-				sidecar: sidecar})
-		})
+			gateways[string(name)] = c.gatewayDenial(ctx, string(name))
+		}
 	}
 	err = try(nil)
 	if denied := new(sidecarDenied); errors.As(err, &denied) {

@@ -2,9 +2,11 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"concord/agent/node/local"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/acl"
 )
@@ -23,6 +25,31 @@ type authorizedChange struct {
 	node  string
 	// sidecar has the rights of the token in a sidecar's definition, once a sidecarDenied has asked for them.
 	sidecar *catalog.Rights
+	// gateways has the servers' verdict on each name of a mesh gateway, once an unknownGateway has asked for it.
+	gateways map[string]error
+}
+
+// unknownGateway is the name of a mesh gateway that a client without mesh:write registers. Only the servers know whether
+// the name is new. The event loop cannot wait for them, so the caller asks them and repeats the change.
+type unknownGateway string
+
+func (g unknownGateway) Error() string { return "the mesh gateway " + string(g) + " may be new" }
+
+// gatewayDenial tells why the servers would refuse the client's mesh gateway. Without an answer it is nil, so that a
+// gateway can restart during an outage. The servers then decide when the agent syncs.
+func (c *authorizedAgent) gatewayDenial(ctx context.Context, name string) (denial error) {
+	for _, consistency := range []wire.Consistency{wire.Stale, wire.Default} { // a follower may not know the name yet
+		read := &wire.Read{Query: &catalog.MeshGatewaysQuery{Registers: name}, Consistency: consistency}
+		switch resp := c.agent.Do(ctx, &wire.Request{Token: c.token, Read: read}); resp.Code {
+		case wire.OK:
+			return nil
+		case wire.Denied:
+			denial = catalog.Deny(resp.Err)
+		default:
+			return denial
+		}
+	}
+	return denial
 }
 
 // sidecarDenied is the denial of a sidecar whose definition has a token of its own. As in Consul, that token may have the
@@ -99,7 +126,13 @@ func (c authorizedChange) permitService(def *local.ServiceDefinition) error {
 	if c.state.BringsCode(def) {
 		return c.need(acl.Mesh, "")
 	}
-	return nil
+	if def.Kind != catalog.KindMeshGateway || c.need(acl.Mesh, "") == nil {
+		return nil
+	}
+	if denial, asked := c.gateways[def.Name]; asked {
+		return denial
+	}
+	return unknownGateway(def.Name)
 }
 
 // permitCheck asks for the permissions to register one check for an owner.

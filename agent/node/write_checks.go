@@ -91,6 +91,9 @@ func (p *proposals) permitted(w *write) decision {
 	if err != nil {
 		return respond(refused(err.Error()))
 	}
+	if catalog.MayMoveBorder(cmd) && !p.s.dedup.ready() { // a new leader's state may lack the gateway, or the export
+		return retry()
+	}
 	q := &catalog.Trial{Guarded: catalog.Guarded{Client: *client, Time: n.wallTime(), Command: cmd}}
 	return p.awaitQuery(querying, q, func(result any) decision {
 		if denial := result.(*catalog.Result); denial != nil {
@@ -100,15 +103,15 @@ func (p *proposals) permitted(w *write) decision {
 	})
 }
 
-// needsEarlyDenial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If
-// such a transaction were denied in the log, its receipt would take room.
+// needsEarlyDenial tells whether a command brings code into proxies, may move the cluster's border, or is a transaction
+// with an idempotency key. If such a transaction were denied in the log, its receipt would take room.
 func needsEarlyDenial(c *call) bool {
 	if wire.IsKVWrite(c.Req.Command) { // most commands are
 		return false
 	}
 	cmd, err := wire.DecodeCommand(c.Req.Command)
 	_, txn := cmd.(*catalog.TxnWrite)
-	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd))
+	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd) || catalog.MayMoveBorder(cmd))
 }
 
 // stillWanted drops a write whose client has left, and a command of the leader whose client's procedure has expired.

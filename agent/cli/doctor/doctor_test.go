@@ -307,6 +307,8 @@ func faulty(t *testing.T) map[string]struct {
 		"peerings-unchecked":     one("lacks peering:read", "/v1/peerings", sound(t, "a")["/v1/peerings"], "403"),
 		"export-incomplete": one("Peers that call api ignore its target next in the datacenter dc2.",
 			"/v1/discovery-chain/api", `"next","Datacenter":"dc1"`, `"next","Datacenter":"dc2"`),
+		"border-permission": one("api leads to next, which is not exported to east.", "/v1/exported-services", `"api"`,
+			`"api","Consumers":{"Peers":["east"]}`),
 		"idempotency-full": one("every write with a new key gets 429.", "/v1/operator/clients", "", `{"KeysFull":true}`),
 		"proxy-rejects": one("2 of the proxies at a may enforce old intentions and routes: db rejects it.", self,
 			`"Stats":{`, `"Stats":{"agent":{"proxies_rejecting":"2","proxy_rejections":"db rejects it"},`),

@@ -17,7 +17,7 @@ func (l *links) checkExports(ctx context.Context, api API) {
 				"service:read."}
 		}
 	}
-	var exported []struct{ Service string }
+	var exported []export
 	if read("/v1/exported-services", &exported); len(exported) == 0 {
 		return
 	}
@@ -37,7 +37,8 @@ func (l *links) checkExports(ctx context.Context, api API) {
 		if body.Chain == nil {
 			continue
 		}
-		if _, omitted, _ := body.Chain.ForPeers(); len(omitted) > 0 {
+		view, omitted, _ := body.Chain.ForPeers()
+		if l.checkTargets(exported, &e, view); len(omitted) > 0 {
 			l.exports = append(l.exports, fmt.Sprintf("Peers that call %s ignore %s.", e.Service,
 				strings.Join(omitted, ", and ")))
 		}

@@ -16,6 +16,9 @@ type links struct {
 	emptied                            []string // the primary datacenter has lost its data
 	exports                            []string // parts of discovery chains that peers ignore
 	unchecked                          []string // the token may not read them
+
+	gateways, beyond []string // mesh gateways, and targets of exported services that are not exported
+	beforeBorders    bool     // those may have been written without mesh:write
 }
 
 // linkPatience is how long another datacenter may take to respond.
@@ -29,6 +32,7 @@ func (l *links) check(ctx context.Context, api API, v *view) {
 	all.Go(func() { l.checkDatacenters(ctx, api, v) })
 	all.Go(func() { l.checkReplication(ctx, api, v) })
 	all.Go(func() { l.checkPeerings(ctx, api) })
+	all.Go(func() { l.checkGateways(ctx, api, v) })
 	all.Wait()
 }
 

@@ -337,6 +337,7 @@ var rules = []rule{
 		"If the cluster has peers, pass a token with peering:read, mesh:read and service:read in -token."},
 	versionsRule,
 	unfinishedRule,
+	borderRule,
 	{"consul-agents", Note, "Consul client agents use the cluster.", first(consulAgents), nil,
 		"No action is needed. You can replace them with Concord agents one at a time."},
 	inMemoryRule,

@@ -30,6 +30,8 @@ const (
 	ownIndex = "concord-"
 	// foundingIndex stands for a catalog.Founding. Consul and the releases before concord.3 ignore it.
 	foundingIndex = ownIndex + "founding"
+	// gatewayIndex and a name stand for a catalog.MeshGatewayName. Consul and the releases before concord.8 ignore it.
+	gatewayIndex = "mesh-gateway-name."
 )
 
 // peering is a catalog.Peering in the form of earlier releases, where the state is a number.
@@ -86,6 +88,9 @@ func takeIndex(value []byte) ([]catalog.Portable, error) {
 		return []catalog.Portable{i.History}, nil
 	case i.Key == foundingIndex:
 		return []catalog.Portable{&catalog.Founding{RaftIndex: catalog.RaftIndex{CreateIndex: i.Value, ModifyIndex: i.Value}}}, nil
+	case strings.HasPrefix(i.Key, gatewayIndex):
+		return []catalog.Portable{&catalog.MeshGatewayName{Name: i.Key[len(gatewayIndex):],
+			RaftIndex: catalog.RaftIndex{CreateIndex: i.Value, ModifyIndex: i.Value}}}, nil
 	case i.RateLimit != nil:
 		return []catalog.Portable{catalog.Unpack(i.RateLimit)}, nil
 	case i.RequestLimit != nil:

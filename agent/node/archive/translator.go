@@ -132,6 +132,8 @@ func (t *translator) portable(p catalog.Portable) (kind byte, value any) {
 		return kindAuthMethod, v
 	case *catalog.Founding:
 		return kindIndex, &index{Key: foundingIndex, Value: v.ModifyIndex}
+	case *catalog.MeshGatewayName:
+		return kindIndex, &index{Key: gatewayIndex + v.Name, Value: v.ModifyIndex}
 	case *catalog.Peering:
 		return kindIndex, &index{Key: "peering", Value: v.ModifyIndex, Peering: newPeering(v)}
 	}

@@ -16,11 +16,14 @@ import (
 
 // agentOfGateway returns the client agent as a mesh or API gateway sees it, with the permissions that the guide names.
 func (m *envoyMesh) agentOfGateway(id, service string) *testcluster.Agent {
-	name := id + "-of-" + m.dc.Name
+	name, mesh := id+"-of-"+m.dc.Name, "read"
+	if service == "mesh-gateway" {
+		mesh = "write"
+	}
 	m.dc.CreatePolicy(name, `service "`+service+`" { policy = "write" }
 		service_prefix "" { policy = "read" }
 		node_prefix "" { policy = "read" }
-		mesh = "read"`)
+		mesh = "`+mesh+`"`)
 	return m.client.As(m.dc.CreateToken(name, true, name))
 }
 
