@@ -21,7 +21,7 @@ func isFiltered(q Query) bool {
 	case *ConfigEntriesQuery:
 		return !q.One && !q.IndexOfData
 	case *IntentionsQuery:
-		return q.ID == "" && q.Source == "" && q.Destination == ""
+		return q.ID == "" && q.Destination == ""
 	case *MeshGatewaysQuery:
 		return !q.Whole
 	case *ExportedQuery:

@@ -212,7 +212,7 @@ var queryNeeds = []struct {
 	{&CoordinateQuery{"n"}, "node:read n"},
 	{&NearQuery{Node: "n", Query: &NodesQuery{}}, "node:read n"},
 	{&SinceQuery{Query: &NodesQuery{}}, "node:read n"},
-	{&AddressQuery{"10.0.0.9"}, "node:read n"},
+	{&AddressQuery{Address: "10.0.0.9"}, "node:read n"},
 	{&SessionsQuery{}, "session:read n"},
 	{&LockDelaysQuery{}, "operator:read"},
 	{&PreparedQueries{}, "query:read q"},

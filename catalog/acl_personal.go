@@ -32,6 +32,10 @@ func (v viewer) reads(kind acl.Resource, name string) bool {
 	return v.rights == nil || v.rights.Allows(kind, acl.Read, name)
 }
 
+func (v viewer) writes(kind acl.Resource, name string) bool {
+	return v.rights == nil || v.rights.Allows(kind, acl.Write, name)
+}
+
 // readsAnyKey tells whether a scope can have a key that the client may read.
 func (v viewer) readsAnyKey(s KeyScope) bool {
 	if !s.Prefix {

@@ -585,7 +585,7 @@ func TestWhoHasAnAddress(t *testing.T) {
 	on("d", "110.0.0.1", "name", "10.0.0.1.example")
 	for addr, want := range map[string]string{"10.0.0.1": "a", "::ffff:10.0.0.1": "a", "10.0.0.9": "a web", "fd00::1": "c", "fd00:0::9": "c six", "10.0.0.3": "",
 		"0.0.0.1": "", "name": "", "": ""} {
-		found, _ := ask[*NodeServices](s, &AddressQuery{addr})
+		found, _ := ask[*NodeServices](s, &AddressQuery{Address: addr})
 		got := ""
 		if found != nil {
 			got = found.Node.Node

@@ -135,8 +135,8 @@ type lister struct {
 	forward  bool
 	hidden   bool // a record was left out for the client's permissions
 	values   int  // bytes in the page so far
-	// left has the instances, by node and ID, that the write at leftAt has removed from hidden services.
-	left   map[[2]string]bool
+	// left has the services of the instances, by node and ID, that the write at leftAt has removed.
+	left   map[[2]string]string
 	leftAt uint64
 }
 
@@ -347,6 +347,28 @@ func (r *historyRow) readableBy(by *Rights, named bool) bool {
 		return reads(acl.ACL, "")
 	}
 	return reads(acl.Operator, "") && (r.op != opPurge || purgedBy(name).readableBy(by, named))
+}
+
+// readsPast tells whether the client may read the values that the subject of a row no longer has. These may have been
+// removed before it got the permission to read, so it needs the permission to write, with which it could bring them back.
+func (v viewer) readsPast(r *historyRow) bool {
+	kind, name := acl.ACL, ""
+	switch {
+	case r.kind == kindKey:
+		kind, name = acl.Key, r.text(textName)
+	case r.kind == kindToken && v.reads(acl.Operator, ""): // as for the authors of changes, whose tokens may be gone
+		return true
+	case r.kind == kindEntry:
+		entryKind, entryName, _ := strings.Cut(r.text(textName), "/")
+		if k, err := entry.Find(entryKind); err == nil {
+			kind, name = k.Write, entrySubject(k.Write, entryName)
+		}
+	case len(r.texts[textService]) > 0:
+		kind, name = acl.Service, r.text(textService)
+	case r.kind == kindNode || r.kind == kindCheck:
+		kind, name = acl.Node, r.text(textNode)
+	}
+	return v.writes(kind, name)
 }
 
 // purgedBy is a row about the subject that a purge names. The name of a check tells neither its node nor its service,

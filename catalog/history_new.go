@@ -15,8 +15,8 @@ import (
 type NewValue struct {
 	// New is the subject after the change, in the JSON of Old. It needs ?diff. A deleted subject has none.
 	New json.RawMessage `json:",omitempty"`
-	// NewOmitted says why New is missing: it was purged, is secret, is too large, or is unknown because of a restore, an
-	// exclusion or a gap.
+	// NewOmitted says why New is missing: it was purged, is secret, is too large, needs write permission, or is unknown
+	// because of a restore, an exclusion or a gap.
 	NewOmitted string `json:",omitempty"`
 }
 
@@ -72,6 +72,7 @@ type version struct {
 	position
 	kind historyKind
 	name string
+	past bool      // the client may read the value also if it was replaced
 	into *NewValue // nil: the value is settled, or there is none
 }
 
@@ -93,11 +94,11 @@ func (vs *versions) add(row *historyRow, into *NewValue) {
 	case row.kind == kindCheck && row.op != opDelete && row.flags&rowPurged != 0 && len(row.texts[textOutput]) == 0:
 		into.NewOmitted = row.whyPurged()
 	case row.kind == kindCheck && row.op != opDelete:
-		into.New, _ = json.Marshal(checkResult{row.text(textStatus), row.text(textOutput)})
+		into.New, _ = json.Marshal(checkResult{row.text(textStatus), vs.output(row)})
 	case row.kind == kindEntry && row.op != opDelete && isSecretEntry(row.text(textName)):
 		into.NewOmitted = omittedSecret
 	case subject != "":
-		v := &version{position: row.position(), kind: row.kind, name: row.text(textName)}
+		v := &version{position: row.position(), kind: row.kind, name: row.text(textName), past: vs.readsPast(row)}
 		if row.op != opDelete {
 			v.into, into.NewOmitted = into, omittedUnknown
 			vs.open[row.kind.queue()]++
@@ -200,6 +201,8 @@ func (vs *versions) settle(v *version, record []byte, before uint64) {
 		if before == lastIndex { // a row from before the restore may still have the value
 			return
 		}
+	} else if before != lastIndex && !v.past {
+		v.into.NewOmitted = omittedDenied
 	} else if vs.values += len(record); vs.values > maxPageValues {
 		v.into.NewOmitted = omittedLarge
 	} else {

@@ -21,6 +21,8 @@ type PastKeys struct {
 	// PurgedInAll takes the place of Purged in the first page of a list. It counts such keys in all pages.
 	PurgedInAll int
 	Error       *HistoryError
+
+	replaced string // a key whose value the client may not have, because it is gone; it is in no message
 }
 
 func (p *PastKeys) Fields(c *field.Coder) {
@@ -79,6 +81,10 @@ func (q *PastQuery) redact(s *redactor, v any) any {
 	} else {
 		s.demand(nil, acl.Key, acl.Read, q.Scope.Key)
 	}
+	if past, _ := v.(*PastKeys); past != nil && past.replaced != "" && s.denied == nil {
+		s.denied = explained(s.lacks(acl.Key, acl.Write, past.replaced), "The key has changed since, and only its "+
+			"writers may read its past values")
+	}
 	return q.filtered(s, v)
 }
 
@@ -135,7 +141,9 @@ func (l *pastLister) list(from string) Answer {
 		return a
 	}
 	start := max(from, l.Scope.Key)
-	l.moveWindow(start)
+	if l.moveWindow(start); l.window.replaced != "" {
+		return Answer{Value: &PastKeys{replaced: l.window.replaced}, Index: 1}
+	}
 	if from == "" {
 		if a.Filtered = l.window.hidden || l.hidesUnchanged(); l.size != wholeList {
 			l.out.PurgedInAll = l.countPurged()
@@ -232,9 +240,9 @@ func (l *pastLister) addChanged(c *firstChange) {
 	case !c.existed:
 	case l.NamesOnly:
 		l.add(c.name, nil)
-	case !c.purged:
+	case !c.purged && l.writes(acl.Key, c.name):
 		l.add(c.name, l.r.oldRecord(c))
-	case !l.Scope.Prefix:
+	case c.purged && !l.Scope.Prefix:
 		l.out.Error = purgedValue(c.name, c.index)
 	}
 }

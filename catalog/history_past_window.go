@@ -19,6 +19,8 @@ type PastWindow struct {
 	// These are about the whole scope.
 	hidden bool // the client may not read a key that existed and has changed
 	purged bool // a value that it may read was purged
+	// replaced is a key that it may read but not write, and whose value has been replaced or deleted.
+	replaced string
 }
 
 // firstChange is where the history has a key as it was.
@@ -69,6 +71,9 @@ func (l *pastLister) scanWindow(from string) *PastWindow {
 			case hasAnyPrefix(c.name, l.past.excluded):
 			case !l.reads(acl.Key, c.name):
 				w.hidden = w.hidden || purged || c.existed && l.existed(row.old)
+			case !l.NamesOnly && len(row.old) > 0 && !l.writes(acl.Key, c.name) && l.existed(row.old):
+				w.replaced = c.name
+				return false
 			default:
 				if w.add(c, at); w.bytes > limit {
 					w.narrow(limit/4*3, at)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 
-	"concord/catalog/acl"
 	"concord/internal/field"
 )
 
@@ -13,8 +12,7 @@ import (
 type Registration struct {
 	// Definition is the body of PUT /v1/agent/service/register for a service, and of PUT /v1/catalog/register for a node.
 	Definition json.RawMessage
-	// MissingChecks are the checks that Definition lacks: those that may have a secret, that their agent did not send, and
-	// without service:write all that an agent ran.
+	// MissingChecks are the checks that Definition lacks: those that may have a secret, or that their agent did not send.
 	MissingChecks []MissingCheck `json:",omitempty"`
 	// ChecksUnknown tells that the record has no checks, because it was written before the upgrade to concord.4 was
 	// finished.
@@ -70,19 +68,15 @@ func (r *historyRow) oldRecord() []byte {
 	return r.old
 }
 
-// registration decodes the row of a deregistration that has its old value. The catalog never showed the definitions
-// that agents sent, so only a client that could have registered them gets them. Nil rights allow everything.
-func (r *reader) registration(row *historyRow, by *Rights) *Registration {
+// registration decodes the row of a deregistration that has its old value.
+func (r *reader) registration(row *historyRow) *Registration {
 	g, old := &Registration{ChecksUnknown: row.number == 0}, row.oldRecord()
 	var checks []*HealthCheck
-	sent, writes := map[string][]byte{}, by == nil || by.Allows(acl.Service, acl.Write, row.text(textService))
+	sent := map[string][]byte{}
 	for text, record, rest, ok := CutRecord(row.old[len(old):]); ok; text, record, rest, ok = CutRecord(rest) {
 		// The leader writes serfHealth, and a maintenance is no part of a definition.
 		if c := read[HealthCheck](r, record); c != nil && c.CheckID != SerfCheckID && c.Type != "maintenance" {
-			checks = append(checks, c)
-			if writes {
-				sent[c.CheckID] = text
-			}
+			checks, sent[c.CheckID] = append(checks, c), text
 		}
 	}
 	var definition any

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"concord/catalog/acl"
@@ -33,7 +34,7 @@ type HistoryRecord struct {
 	ID string `json:",omitempty"`
 	// Status is a check's new status.
 	Status string `json:",omitempty"`
-	// Output is the beginning of a check's new output.
+	// Output is the beginning of a check's new output. Once the check has another output, it needs write permission.
 	Output string `json:",omitempty"`
 	// Cause is expiry, session ended, replication, login, logout or undo, if the change followed from that.
 	Cause string `json:",omitempty"`
@@ -71,7 +72,7 @@ type HistoryKey struct {
 type OldValue struct {
 	// Old has the JSON of the subject's own endpoint, and for a check its Status and Output. A new subject has none.
 	Old json.RawMessage `json:",omitempty"`
-	// Omitted says why Old is missing: it was purged, is secret, or is too large.
+	// Omitted says why Old is missing: it was purged, is secret, is too large, or needs write permission.
 	Omitted string `json:",omitempty"`
 }
 
@@ -112,7 +113,7 @@ func (k *HistoryKey) Fields(c *field.Coder) {
 func (l *lister) record(row *historyRow, origin bool) *HistoryRecord {
 	r := &HistoryRecord{Index: row.index, Time: row.moment().Time, Kind: HistoryKinds[row.kind], Name: row.text(textName),
 		Op: historyOps[row.op], Node: row.text(textNode), Service: row.text(textService), ID: row.text(textID),
-		Status: row.text(textStatus), Output: row.text(textOutput), Cause: row.text(textCause),
+		Status: row.text(textStatus), Output: l.output(row), Cause: row.text(textCause),
 		OldValue: l.oldValue(row), place: row.position().place}
 	if origin {
 		r.Agent = row.text(textAgent)
@@ -122,13 +123,27 @@ func (l *lister) record(row *historyRow, origin bool) *HistoryRecord {
 		r.Count = row.number
 	}
 	if l.Diff && r.Old != nil && row.isDeregistration() {
-		r.Registration = l.r.registration(row, l.rights)
+		r.Registration = l.r.registration(row)
 	}
 	return r
 }
 
+// output is the new output of a check, if the client may read the past or the check still has that output.
+func (l *lister) output(row *historyRow) string {
+	text := row.text(textOutput)
+	if text == "" || l.readsPast(row) {
+		return text
+	}
+	if now, _ := l.r.check(fold(row.text(textNode)), fold(row.text(textName))); now != nil &&
+		now.ServiceName == row.text(textService) && strings.HasPrefix(now.Output, text) {
+		return text
+	}
+	return ""
+}
+
 // Why a record lacks a value.
 const (
+	omittedDenied  = "needs write permission"
 	omittedPurged  = "purged"
 	omittedLarge   = "too large"
 	omittedSecret  = "secret"
@@ -147,33 +162,51 @@ func (l *lister) oldValue(row *historyRow) OldValue {
 	switch l.values += len(row.old); {
 	case row.flags&rowPurged != 0:
 		return OldValue{Omitted: row.whyPurged()}
+	case len(row.old) > 0 && row.kind != kindCheck && !l.readsPast(row):
+		l.values -= len(row.old)
+		return OldValue{Omitted: omittedDenied}
 	case len(row.old) > 0 && l.values > maxPageValues:
 		return OldValue{Omitted: omittedLarge}
 	case len(row.old) == 0 && row.kind == kindEntry && row.op != opCreate:
 		return OldValue{Omitted: omittedSecret}
-	case row.kind == kindCheck && l.leftHiddenService(row):
-		return OldValue{}
+	case row.kind == kindCheck && len(row.old) > 0:
+		return l.oldResult(row)
 	}
 	return OldValue{Old: l.r.subjectJSON(row.kind, row.text(textName), row.oldRecord())}
 }
 
-// leftHiddenService tells whether the write of a check's row has taken its instance from a service that the client may
-// not read. Such a row has the new service's name, but its old value is from the former one.
-func (l *lister) leftHiddenService(check *historyRow) bool {
-	if l.rights == nil || len(check.old) == 0 || len(check.texts[textID]) == 0 {
-		return false
+// oldResult is the old value of a check. The status is no secret, because the earlier record has it too.
+func (l *lister) oldResult(check *historyRow) OldValue {
+	former, left := l.formerService(check)
+	if left && !l.reads(acl.Service, former) {
+		return OldValue{}
+	}
+	old := l.r.subject(kindCheck, "", check.old).(checkResult)
+	if !l.readsPast(check) || left && !l.writes(acl.Service, former) {
+		old.Output = ""
+	}
+	text, _ := json.Marshal(old)
+	return OldValue{Old: text}
+}
+
+// formerService returns the service from which the write of a check's row has taken its instance. Such a row has the new
+// service's name, but its old value is from the former one.
+func (l *lister) formerService(check *historyRow) (service string, left bool) {
+	if l.rights == nil || len(check.texts[textID]) == 0 {
+		return "", false
 	}
 	instance := func(row *historyRow) [2]string { return [2]string{fold(row.text(textNode)), fold(row.text(textID))} }
 	if l.leftAt != check.index {
-		l.leftAt, l.left = check.index, map[[2]string]bool{}
+		l.leftAt, l.left = check.index, map[[2]string]string{}
 		l.r.scanRows(queueServices, check.index, check.index, func(row *historyRow) bool {
-			if row.kind == kindService && row.op == opDelete && !l.reads(acl.Service, row.text(textService)) {
-				l.left[instance(row)] = true
+			if row.kind == kindService && row.op == opDelete {
+				l.left[instance(row)] = row.text(textService)
 			}
 			return true
 		})
 	}
-	return l.left[instance(check)]
+	service, left = l.left[instance(check)]
+	return service, left
 }
 
 // subjectJSON shows the record of a subject; nil if there is none.

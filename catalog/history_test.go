@@ -291,6 +291,7 @@ func TestARecordNeedsThePermissionForItsSubject(t *testing.T) {
 	for kind, name := range map[acl.Resource]string{acl.Key: "mine/", acl.Node: "n", acl.Service: "db"} {
 		rules.AddPrefix(kind, name, acl.Rule{Policy: acl.MayRead})
 	}
+	rules.AddPrefix(acl.Key, "mine/a", acl.Rule{Policy: acl.MayWrite})
 	rights := NewRights(idA, false, rules)
 	seen := func(q Personal) (Answer, error) {
 		own := q.AsSeenBy(rights)

@@ -21,6 +21,9 @@ type Intention struct {
 	// asks of all sources; empty: nothing.
 	Text, JWT string
 	RaftIndex
+	// Hidden tells that the client may not read the intention, but is subject to it. Text then has only the decision, for
+	// proxies and the topology. No API shows such an intention.
+	Hidden bool
 }
 
 func (i *Intention) Fields(c *field.Coder) {
@@ -28,6 +31,19 @@ func (i *Intention) Fields(c *field.Coder) {
 		c.String(s)
 	}
 	i.indexes(c)
+	c.Rare()
+	c.Bool(&i.Hidden)
+}
+
+// hidden returns what an intention decides, without its conditions and descriptions.
+func (i *Intention) hidden() *Intention {
+	whole, _ := i.Unfold()
+	s := entry.Source{Name: whole.Name, Action: whole.Action, Precedence: whole.Precedence, Type: whole.Type}
+	if len(whole.Permissions) > 0 {
+		s.Permissions = []*entry.Permission{{}}
+	}
+	text, _ := json.Marshal(&s)
+	return &Intention{Destination: i.Destination, Source: i.Source, Text: string(text), Hidden: true}
 }
 
 // Unfold returns the source with all that the entry says about it.
@@ -72,28 +88,43 @@ func (*IntentionsQuery) topics() []Topic {
 
 func (*IntentionsQuery) effort() Effort { return Kept }
 
+// seesIntention tells whether the client may read an intention's destination, or the source. Neither "*" nor a peer's
+// service is one of the client's services.
+func (s *redactor) seesIntention(i *Intention) bool {
+	return i.Source != anyService && i.Peer == "" && s.Allows(acl.Intentions, acl.Read, i.Source) ||
+		s.read(acl.Intentions, i.Destination)
+}
+
 // redact keeps the intentions of which the client may see either side. If it asks for a certain one, that is refused. A
 // client that may see a service also learns who may connect to it.
 func (q *IntentionsQuery) redact(s *redactor, v any) any {
 	list := v.([]*Intention)
-	sees := func(i *Intention) bool {
-		return s.Allows(acl.Intentions, acl.Read, i.Source) || s.read(acl.Intentions, i.Destination)
-	}
 	switch {
 	case q.Proxy:
 		return s.demand(v, acl.Service, acl.Write, q.Destination)
 	case q.Exact || q.ID != "":
-		if len(list) > 0 && !sees(list[0]) {
+		seen := visible(list, s.seesIntention)
+		if len(list) > 0 && len(seen) == 0 {
 			s.denied = errDenied
 		}
-		return v
+		return seen
 	case q.Source != "" && q.Destination != "":
 		return s.demandNamed(v, acl.Service, acl.Read, q.Destination, q.spellings(list, q.Destination)...)
 	case q.Source != "" || q.Destination != "":
 		name := cmp.Or(q.Destination, q.Source)
-		return s.demandNamed(v, acl.Intentions, acl.Read, name, q.spellings(list, name)...)
+		s.demandNamed(v, acl.Intentions, acl.Read, name, q.spellings(list, name)...)
 	}
-	return visible(list, sees)
+	seen := make([]*Intention, 0, len(list))
+	isProxy := q.Source != "" && s.Allows(acl.Service, acl.Write, q.Source)
+	for _, i := range list {
+		switch {
+		case s.seesIntention(i):
+			seen = append(seen, i)
+		case i.Source == anyService && i.Peer == "" && (isProxy || s.Allows(acl.Service, acl.Read, i.Destination)):
+			seen = append(seen, i.hidden())
+		}
+	}
+	return seen
 }
 
 // spellings are the names that a service has in the intentions, in their letters.

@@ -49,7 +49,7 @@ func (q *request) hasPast() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	what.NamesOnly = what.Scope.Prefix
+	what.NamesOnly = true // a value may need another permission
 	past, err := q.askPast(what)
 	if StatusOf(err) == http.StatusForbidden {
 		return false, nil

@@ -147,7 +147,7 @@ func uiGatewayIntentions(q *request) (any, error) {
 	}
 	list := []*intention{}
 	for _, i := range v.([]*catalog.Intention) {
-		if len(names) > 0 && i.Destination == "*" || slices.Contains(names, i.Destination) {
+		if !i.Hidden && (len(names) > 0 && i.Destination == "*" || slices.Contains(names, i.Destination)) {
 			list = append(list, shownIntention(i))
 		}
 	}

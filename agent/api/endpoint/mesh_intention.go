@@ -80,7 +80,9 @@ func (q *request) intentions(query *catalog.IntentionsQuery) ([]*intention, erro
 	}
 	list := []*intention{}
 	for _, i := range v.([]*catalog.Intention) {
-		list = append(list, shownIntention(i))
+		if !i.Hidden {
+			list = append(list, shownIntention(i))
+		}
 	}
 	return list, nil
 }

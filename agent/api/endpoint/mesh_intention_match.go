@@ -51,8 +51,9 @@ func (q *request) matchFromAll(m *matcher, source string) ([]*intention, error) 
 		}
 		m.named = map[string][]*intention{}
 		for _, i := range resp.Answer.Value.([]*catalog.Intention) {
-			key := spelling.Service(i.Source)
-			m.named[key] = append(m.named[key], shownIntention(i))
+			if key := spelling.Service(i.Source); !i.Hidden {
+				m.named[key] = append(m.named[key], shownIntention(i))
+			}
 		}
 	}
 	list := append([]*intention{}, m.ofAny...)

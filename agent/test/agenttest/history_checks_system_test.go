@@ -98,16 +98,12 @@ func TestTheHistoryTellsNoSecretOfACheck(t *testing.T) {
 		a.awaitRegistration("pay")
 		require.NotContains(w, a.Get("/v1/history?diff&limit=1000"), "hush")
 
-		for access, missing := range map[string][]string{"write": {"keyed"}, "read": {"keyed", "plain"}} {
+		for _, access := range []string{"write", "read"} {
 			a.Token = RootToken
 			a.Put("/v1/acl/policy", fmt.Sprintf(`{"Name":%q,"Rules":%q}`, access,
 				fmt.Sprintf(`service "pay" { policy = %q } node_prefix "" { policy = "write" }`, access)))
 			a.Token = a.create("/v1/acl/token", fmt.Sprintf(`{"Policies":[{"Name":%q}]}`, access)).SecretID
-			var ids []string
-			for _, c := range a.awaitRegistration("pay").MissingChecks {
-				ids = append(ids, c.CheckID)
-			}
-			require.Equal(w, missing, ids)
+			require.Equal(w, access == "write", strings.Contains(a.Get("/v1/history?diff"), `"MissingChecks":[{"CheckID":"keyed"`))
 			require.Equal(w, access == "write", strings.Contains(a.Get("/v1/history?diff"), "7h0m0s"))
 		}
 	})

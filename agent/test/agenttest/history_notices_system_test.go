@@ -43,7 +43,7 @@ func TestVersionsNameARestore(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{ACL: true})
-		a.Put("/v1/acl/policy", `{"Name":"keys","Rules":"key_prefix \"\" { policy = \"read\" }"}`)
+		a.Put("/v1/acl/policy", `{"Name":"keys","Rules":"key_prefix \"\" { policy = \"write\" }"}`)
 		reader := "-token=" + a.create("/v1/acl/token", `{"Policies":[{"Name":"keys"}]}`).SecretID
 		a.Put("/v1/kv/same", "1")
 		a.Put("/v1/kv/changed", "saved")

@@ -23,7 +23,12 @@ const verbs = {
 };
 
 /** omissions say why a record lacks its old value. */
-const omissions = { purged: "was purged", secret: "is secret, and was not recorded", "too large": "is too large" };
+const omissions = {
+  purged: "was purged",
+  secret: "is secret, and was not recorded",
+  "too large": "is too large",
+  "needs write permission": "needs write permission",
+};
 export const omitted = why => h("p", { class: "soft" }, `The old value ${own(omissions, why) ?? "is not known"}.`);
 
 export const grouped = r => r.Op === "delete-tree" || r.Op === "revert" || r.Op === "many";
