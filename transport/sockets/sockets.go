@@ -7,6 +7,10 @@
 // are opened on demand, and replaced when they break or stall. A response with the Conn of its request returns over
 // the request's connection. Failures of streams cause events.
 //
+// An endpoint refuses a connection that was dialled for another endpoint's address, as happens while DNS still has a
+// reused IP address. It accepts a name that neither side knows as an endpoint's address, such as that of a load
+// balancer or a forwarded port. The sender then dials that name again from time to time, in case it leads elsewhere.
+//
 // UDP carries the class Gossip between IP addresses. The From of such a datagram is its source address, which a NAT may
 // have changed. All other datagrams travel over TCP, and with Secret or TLS every datagram does, because UDP would
 // bypass that protection. Gossip then takes a connection for each pair of members. So give a large gossip pool an

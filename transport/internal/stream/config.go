@@ -53,7 +53,7 @@ type Config struct {
 	KeepAlive    time.Duration
 
 	// Endpoint makes the transport dial host names, which it otherwise takes for labels, and accept the classes of
-	// datagrams.
+	// datagrams. It also tells its aliases from the addresses of other endpoints (alias.go).
 	Endpoint bool
 
 	Log quota.Logger

@@ -31,6 +31,7 @@ type conn struct {
 	gateway, name string
 	used          chan struct{} // holds a token when the side that dialled has written
 	heavyUntil    atomic.Int64  // until when large frames are expected, since the start of the transport
+	ended         chan struct{} // closed with it
 
 	// Only for connections that another side opened.
 	// introduced tells that frames may be written. asks tells that one has to ask for another connection.
@@ -44,9 +45,8 @@ type conn struct {
 	unread           atomic.Bool  // the log has said that the other side does not read
 	parts            bool         // the other side takes answers in parts
 	writer           sync.Once
-	ended            chan struct{} // closed with it
-	held             atomic.Int64  // bytes of memory that wait for the other side
-	since            atomic.Int64  // when held was 0, or the other side last read something
+	held             atomic.Int64 // bytes of memory that wait for the other side
+	since            atomic.Int64 // when held was 0, or the other side last read something
 }
 
 func (t *Transport) now() int64 { return int64(time.Since(t.start)) }
@@ -180,7 +180,7 @@ func (t *Transport) goodbye(c *conn, within time.Duration) {
 
 // keep registers a connection that this side opened, or closes it because the transport is closed.
 func (t *Transport) keep(nc net.Conn) *conn {
-	c := &conn{Conn: nc, opened: t.now(), used: make(chan struct{}, 1)}
+	c := &conn{Conn: nc, opened: t.now(), used: make(chan struct{}, 1), ended: make(chan struct{})}
 	c.heard.Store(c.opened)
 	t.mu.Lock()
 	ok := !t.closed
@@ -202,8 +202,7 @@ func (t *Transport) drop(c *conn) {
 	t.forget(c)
 	delete(t.conns, c)
 	t.mu.Unlock()
-	if c.id != 0 {
-		close(c.ended)
+	if close(c.ended); c.id != 0 {
 		t.release(c, false, c.answers.close()...)
 	}
 }

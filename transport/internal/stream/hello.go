@@ -83,6 +83,7 @@ type hello struct {
 	from, to transport.Addr
 	nonce    [nonceSize]byte
 	secrets  [][nameSize]byte
+	exact    bool     // to is known to be an endpoint's own address, and no alias; it is said by exactMark
 	guest    bool     // not said, but known from its handshake
 	joiner   net.Conn // speaks TLS where others do not, and has said no hello; nil: it has
 	foreign  *begun   // speaks another protocol; nil: it does not
@@ -129,6 +130,7 @@ func readHello(r io.Reader) (hello, error) {
 		return h, err
 	}
 	copy(h.nonce[:], nonce)
+	h.exact = string(nonce[:len(exactMark)]) == exactMark
 	names, err := readCounted(r, nameSize)
 	if err != nil || len(names) > maxSecrets*nameSize {
 		return h, fmt.Errorf("%w: malformed names of secrets", errHello)
@@ -198,7 +200,9 @@ func introduce(c net.Conn, h hello, own transport.Credentials, timeout time.Dura
 	for _, s := range own.Secrets {
 		h.secrets = append(h.secrets, nameOf(s))
 	}
-	rand.Read(h.nonce[:])
+	if rand.Read(h.nonce[:]); h.exact {
+		copy(h.nonce[:], exactMark)
+	}
 	said := h.append(nil)
 	c.SetDeadline(time.Now().Add(timeout))
 	defer c.SetDeadline(time.Time{})
@@ -266,6 +270,8 @@ func receive(c net.Conn, names []transport.Addr, own transport.Credentials, allo
 	if allowed != nil {
 		if err := allowed(&h); errors.Is(err, errHello) {
 			return h, err
+		} else if errors.Is(err, errElsewhere) {
+			return h, refuse(otherAddress, err)
 		} else if errors.Is(err, errPlain) {
 			return h, refuse(needsTLS, err)
 		} else if err != nil {

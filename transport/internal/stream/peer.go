@@ -227,6 +227,7 @@ func (p *peer) connectAt(address, sni, name string, version byte) (*conn, error)
 	}
 	p.t.tune(nc, unsentMessages)
 	h := hello{version: version, class: p.key.class, from: p.t.cfg.Advertise, to: cmp.Or(transport.Addr(name), p.key.addr)}
+	h.exact = p.t.endpoints.has(h.to)
 	if err = p.t.encrypt(c, p.key.dc, sni); err == nil {
 		err = introduce(c, h, p.t.credentials(), p.t.cfg.HelloTimeout)
 	}

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"time"
@@ -105,7 +106,8 @@ func (t *Transport) renewal(c *conn) {
 	}
 }
 
-// replace opens another connection in place of an old one. If that fails, the old one is still good.
+// replace opens another connection in place of an old one. If that fails, the old one is still good, unless it
+// has turned out to lead to another endpoint.
 func (p *peer) replace(old *conn) *conn {
 	if time.Now().Before(p.retryAt) {
 		return old
@@ -113,11 +115,20 @@ func (p *peer) replace(old *conn) *conn {
 	c, err := p.connect(versionOf(p.key.class))
 	if err != nil {
 		p.retryAt = time.Now().Add(p.t.cfg.BackoffMax)
+		if p.t.cfg.Endpoint && errors.Is(err, errAddress) {
+			old.Close()
+		}
 		return old
 	}
 	p.use(c, old)
 	old.retired.Store(true)
 	p.t.finish(old, p.key.class)
+	if p.t.cfg.Endpoint && !p.unanswered(old) { // to keep the order: the other side closes it when it has read all
+		select {
+		case <-old.ended:
+		case <-time.After(p.t.cfg.HelloTimeout):
+		}
+	}
 	return c
 }
 

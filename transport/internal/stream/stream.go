@@ -67,6 +67,8 @@ type Transport struct {
 	handshakes turnstile.Turnstile
 	raftHosts  map[netip.Addr]bool // that this side has sent Raft messages to
 
+	endpoints, aliases names // with Config.Endpoint: who has dialled this side, and under which other names
+
 	part     *descriptors.Part // counts inbound
 	maxPerIP int               // see SetMaxConnsPerIP
 }
@@ -251,6 +253,9 @@ func (t *Transport) serve(c *conn) {
 	}
 	c.parts = h.version >= withParts
 	c.introduced.Store(true)
+	if t.cfg.Endpoint {
+		t.watchNames(c, &h)
+	}
 	if t.outdated(c) { // since it began
 		t.askForAnother(c)
 	}

@@ -91,12 +91,12 @@ func (t *Transport) meet(c *conn) (hello, error) {
 	return hello{}, errors.Join(errPlain, err) // whatever it said
 }
 
-// carries is an error for a class that has no connections here.
+// carries is an error for a class that has no connections here, and for a connection that is meant for another endpoint.
 func (t *Transport) carries(h *hello) error {
 	if h.class.Datagram() && !t.cfg.Endpoint {
 		return fmt.Errorf("%w: class %d", errHello, h.class)
 	}
-	return nil
+	return t.misdirected(h)
 }
 
 func (t *Transport) meetSecurely(c *conn, raw net.Conn, cfg *tls.Config) (hello, error) {
