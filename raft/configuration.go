@@ -141,7 +141,7 @@ func Bootstrap(cfg Configuration) (InitialState, error) {
 	}
 	return InitialState{
 		HardState:  HardState{Term: 1},
-		Entries:    []Entry{{Term: 1, Index: 1, Type: EntryConfig, Config: &cfg}},
+		Entries:    []Entry{{Term: 1, Index: 1, Type: EntryConfig, Config: new(cfg.clone())}},
 		FirstIndex: 1,
 	}, nil
 }

@@ -102,7 +102,7 @@ func (n *Node) Status() Status {
 		ID: n.cfg.ID, Role: n.role, Term: n.hs.Term, Leader: n.leader,
 		FirstIndex: n.log.first, LastIndex: n.log.last(), LastTerm: n.log.lastTerm(),
 		StableIndex: n.log.stable, CommitIndex: n.log.committed, AppliedIndex: n.log.applied,
-		Config: cur.config, ConfigIndex: cur.index, ConfigCommitted: cur.index <= n.log.committed,
+		Config: cur.config.clone(), ConfigIndex: cur.index, ConfigCommitted: cur.index <= n.log.committed,
 		LastContact: n.promise.news.last, Garbage: n.garbage, Stateless: n.stateless,
 		VotedFor: n.hs.VotedFor, ElectionDeadline: n.timers.At(timerElection),
 	}

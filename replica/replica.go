@@ -118,9 +118,7 @@ func (r *Replica) apply(ctx context.Context, term uint64, command []byte) (resul
 	if len(command) > MaxCommandBytes {
 		return nil, fmt.Errorf("replica: %w: it has %d bytes, and may have %d", ErrTooLarge, len(command), MaxCommandBytes)
 	}
-	if command == nil {
-		command = []byte{}
-	}
+	command = append([]byte{}, command...) // the server may still read it when ctx has ended
 	response, err := r.call(ctx, &Request{kind: applyRequest, Command: command, term: term})
 	result, _ = response.([]byte)
 	return result, err
