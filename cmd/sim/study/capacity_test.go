@@ -37,7 +37,7 @@ func TestReportOfALoadedCluster(t *testing.T) {
 	out = f.run(0, "raft -scenario=load -request-cost=1ms -disk=none -vary rate=500,3000 -duration=1s -seeds=1 -measure=requests")
 	assert.Contains(t, out, "try loads below 3000")
 	out = f.run(0, "raft -scenario=load -bandwidth=8Mbit -write-bytes=1000 -writes=800 -duration=2s -seeds=2")
-	assert.Contains(t, out, "in 2 of 2 runs: The open loop is overloaded")
+	assert.Regexp(t, `(?m)^commit .*\n.*\noverloaded `, out)
 	out = f.run(0, "raft -scenario=load -bandwidth=1Mbit -client-round-trip=1ms -vary writes=10,20 -vary clients=1,64 -duration=1s -seeds=1")
 	assert.Regexp(t, `writes=20 +[\d.]+ +clients=64.* link of the leader`, out)
 }

@@ -96,14 +96,9 @@ func (c *cluster) reportSteadiness() {
 	}
 	for _, measure := range []string{study.RequestLatency, "commit", "read"} {
 		for _, name := range []string{measure, measure + "-p99"} {
-			if _, measured := r.Values[name]; !measured {
-				continue
-			}
-			if measure == study.RequestLatency || c.hasCosts() {
+			if _, measured := r.Values[name]; measured {
 				delete(r.Values, name)
 				r.Unbounded = append(r.Unbounded, name)
-			} else { // a study file without costs keeps its figures
-				r.Caveats[name] = "The open loop is overloaded, so the latency of the requests that queue grows with the duration."
 			}
 		}
 	}

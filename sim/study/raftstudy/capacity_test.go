@@ -219,12 +219,14 @@ func TestAShortRunOfLargeBatchesIsWarnedOf(t *testing.T) {
 	require.InEpsilon(t, 1000, longer.Values["requests"], 0.05)
 }
 
-func TestOverloadWithoutCostsKeepsTheReleasedFigure(t *testing.T) {
+func TestOverloadWithoutCostsHasNoLatency(t *testing.T) {
 	t.Parallel()
 	result := runLoaded(t, "bandwidth=8Mbit write-bytes=1000 writes=800", "")
-	require.Greater(t, result.Values["commit"], 100.0)
-	require.Contains(t, result.Caveats["commit"], "overloaded")
-	require.NotContains(t, result.Values, "request-latency")
+	for _, measure := range []string{"commit", "commit-p99", "request-latency"} {
+		require.NotContains(t, result.Values, measure)
+		require.Contains(t, result.Unbounded, measure)
+	}
+	require.Positive(t, result.Values["commits"])
 }
 
 // A response that is under way when a later write commits shows no stale read.
