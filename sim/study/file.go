@@ -46,8 +46,26 @@ func ReadText(path string) (string, error) {
 // New returns a study with the defaults.
 func New(subject string) Study { return Study{Subject: subject, Seeds: 30, From: 1} }
 
-// Parse reads a study file, and refuses unknown keys.
+// Parse reads a study file, and refuses unknown keys. The file may be within a Markdown fence.
 func Parse(text string) (Study, error) {
+	text = fenced.ReplaceAllString(text, "$1$2") // the lines keep their numbers
+	s, err := parse(text)
+	if at := fence.FindStringIndex(text); at != nil && yaml.Unmarshal([]byte(text), new(map[string]any)) != nil {
+		return s, fmt.Errorf("line %d: this is a Markdown fence: keep only the lines of the study",
+			1+strings.Count(text[:at[0]], "\n"))
+	}
+	if err != nil && err.Error() == "yaml: found character that cannot start any token" { // it names every other line
+		err = errors.New("yaml: line 1: found character that cannot start any token")
+	}
+	return s, err
+}
+
+var (
+	fence  = regexp.MustCompile("(?m)^(?:```|~~~)")
+	fenced = regexp.MustCompile("\\A(\\s*)(?:```|~~~).*((?s:\n.*\n))[ \t]*(?:```+|~~~+)\\s*\\z")
+)
+
+func parse(text string) (Study, error) {
 	s, d := New(""), yaml.NewDecoder(strings.NewReader(text))
 	d.KnownFields(true)
 	err := d.Decode(&s)
