@@ -41,7 +41,7 @@ type Config struct {
 	// Authority decides which members may issue commands to all members. If it is nil, every member may.
 	Authority Authority
 	// Random is the source of the IDs of encryption sessions (see package seal). In production use crypto/rand.Reader.
-	// Only a pool with a Keyring needs it.
+	// Only a pool with a Keyring needs it, and package runner supplies it.
 	Random io.Reader
 	// Admit, if not nil, sees each authenticated packet first, and returns whether the pool should process it. Admit
 	// may call the pool's methods.

@@ -12,9 +12,12 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -47,7 +50,7 @@ type Options struct {
 	Transport transport.Endpoint
 	// Log gets the pool's notices. If Log is nil, they are dropped.
 	Log hclog.Logger
-	// Seed is the seed of the pool's randomness.
+	// Seed is the seed of the pool's randomness. If Seed is 0, the runner draws one.
 	Seed uint64
 	// Guards keep connections to a few other members, so that the death of a process is known at once (swim.Guards).
 	// That costs a dozen goroutines. With Options.Transport, guards help only if the transport reports
@@ -108,7 +111,8 @@ type Runner struct {
 }
 
 // Start opens the sockets, or takes the transport, and runs a pool. If cfg.Swim.Addr, the advertised address, is not
-// set, Start uses the address that the runner listens at.
+// set, Start uses the address that the runner listens at, unless that is a wildcard. If cfg.Random is nil, Start uses
+// crypto/rand.
 //
 // If cfg.Swim.ID is not set, Start derives it from the name and that address. So the pool refuses a second live member
 // of one name: its join fails, and Output.Stop has a swim.SameNameError. Close the runner then. A member may restart
@@ -123,6 +127,9 @@ func Start(cfg gossip.Config, opts Options) (*Runner, error) {
 		ended: make(chan struct{}), log: loglimit.New(opts.Log)}
 	cfg.Swim = cfg.Swim.WithDefaults()
 	cfg.Swim.Wall = time.Now
+	if cfg.Random == nil {
+		cfg.Random = rand.Reader
+	}
 	if !opts.Guards {
 		cfg.Swim.Without |= swim.Guards
 	}
@@ -138,7 +145,7 @@ func Start(cfg gossip.Config, opts Options) (*Runner, error) {
 	}
 	cfg.Swim.MaxPacket = min(cfg.Swim.MaxPacket, transport.MaxDatagram-udp.Overhead)
 	var err error
-	if r.pool, err = gossip.New(cfg, prng.New(opts.Seed), 0); err != nil {
+	if r.pool, err = gossip.New(cfg, prng.New(cmp.Or(opts.Seed, mathrand.Uint64())), 0); err != nil {
 		return nil, errors.Join(err, r.closeSockets())
 	}
 	r.transport.Start(handler{r})
@@ -151,6 +158,10 @@ const portTries = 32
 
 // listen opens both sockets at one address.
 func (r *Runner) listen(cfg *swim.Config) error {
+	if own := cmp.Or(cfg.Addr, r.opts.Listen); own.Addr().Unmap().IsUnspecified() {
+		return fmt.Errorf("%w: %v is a wildcard, which others cannot dial: set Swim.Addr to the address at which they "+
+			"reach this member", swim.ErrConfig, own)
+	}
 	var err error
 	for range portTries {
 		if err = r.listenOnce(cfg); err == nil || r.opts.Listen.Port() != 0 {

@@ -254,6 +254,23 @@ func TestAddresses(t *testing.T) {
 	require.ErrorIs(t, err, swim.ErrConfig, "no name")
 	_, err = Start(fast("c"), Options{Listen: netip.MustParseAddrPort("0.0.0.0:0")})
 	require.ErrorIs(t, err, swim.ErrConfig, "0.0.0.0 is not an address to tell to others")
+	require.ErrorContains(t, err, "set Swim.Addr")
+}
+
+func TestKeyringNeedsNoSourceOfRandomness(t *testing.T) {
+	t.Parallel()
+	keyring, err := gossip.NewKeyring(base64.StdEncoding.EncodeToString(make([]byte, 32)))
+	require.NoError(t, err)
+	var all [2]node
+	for i := range all {
+		cfg := fast(fmt.Sprint("n", i))
+		cfg.Keyring, all[i].changed = keyring, make(chan struct{}, 1)
+		all[i].Runner, err = Start(cfg, Options{Listen: netip.AddrPortFrom(loopback, 0), OnOutput: all[i].take})
+		require.NoError(t, err)
+		defer all[i].Close()
+	}
+	all[0].join(t, all[1].Addr())
+	all[1].awaitEvent(t, "member-join n0")
 }
 
 // TestEverywhere listens at all addresses, and tells others one of them.
