@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -130,11 +131,22 @@ func (p *Pool) askKeys(t *keyTask, missing []string) {
 		q.Nodes = missing
 	}
 	var err error
-	if t.current, err = p.Node.Ask(p.now, q); err != nil {
+	if t.current, err = p.askAboutKeys(q); err != nil {
 		p.endKeyTask(t, err)
 		return
 	}
 	p.keys.asks[t.current] = keyAsk{t, t.phase}
+}
+
+// askAboutKeys also works while this member joins, because a wrong key may be what holds the join up. The members that it
+// meets meanwhile count as unanswered, and are asked in the next round.
+func (p *Pool) askAboutKeys(q swim.Query) (swim.QueryID, error) {
+	id, err := p.Node.Ask(p.now, q)
+	if errors.Is(err, swim.ErrJoining) {
+		q.Nodes = []string{p.cfg.Swim.Name}
+		return p.Node.Ask(p.now, q)
+	}
+	return id, err
 }
 
 // unanswered are the members that should answer and have not, by name.
@@ -217,7 +229,7 @@ func (p *Pool) endKeyPhase(t *keyTask, missing []string) {
 func (p *Pool) releaseKeys(op KeyOp) {
 	name := InternalPrefix + op.String()
 	payload := p.signCommand(name, swimwire.AppendKeyQuery(nil, &swimwire.KeyQuery{Rehearse: true}))
-	if _, err := p.Node.Ask(p.now, swim.Query{Name: name, Payload: payload}); err != nil {
+	if _, err := p.askAboutKeys(swim.Query{Name: name, Payload: payload}); err != nil {
 		p.notice(swim.Warn, "%s: failed to release the key operation on the members, "+
 			"so the next one must wait for %v: %v", op, keyReservation,
 			err)

@@ -116,7 +116,7 @@ func TestOpenMembersKeepTheirKeys(t *testing.T) {
 			w := newTestNet(t, 1)
 			open, stranger := w.add(cfg), w.add(Config{})
 			w.join(stranger, open)
-			w.run(5 * time.Second)
+			w.run(swim.LAN().JoinTimeout + time.Second)
 			require.ErrorIs(t, w.manage(open, ListKeys, "").Err, ErrOpen)
 			for op := range keyQueries {
 				secret, sum := testKey(7).Secret(), testKey(1).Sum()
@@ -131,6 +131,17 @@ func TestOpenMembersKeepTheirKeys(t *testing.T) {
 			require.Equal(t, []string{testKey(1).Base64()}, open.Keyring().List())
 		})
 	}
+}
+
+// A member that cannot join for lack of a key can be given that key.
+func TestKeysDuringTheJoin(t *testing.T) {
+	t.Parallel()
+	w := newTestNet(t, 1)
+	member, joiner := w.add(Config{Keyring: testKeyring(t, 1)}), w.add(Config{Keyring: testKeyring(t, 2)})
+	w.join(joiner, member)
+	require.NoError(t, w.manage(joiner, InstallKey, testKey(1).Base64()).Err)
+	require.Empty(t, joiner.joined)
+	require.True(t, joiner.Keyring().Has(testKey(1).Sum()))
 }
 
 // Two operators want changes that exclude each other: one is refused, and no member is cut off.

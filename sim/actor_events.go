@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"concord/catalog/userevent"
 	"concord/internal/prng"
+	"concord/swim"
 )
 
 // eventSender fires user events at random agents while there are faults. Some of them may not reach all agents, but
@@ -45,7 +47,10 @@ func (x *eventSender) fire(h *Host) string {
 	e := userevent.Event{ID: fmt.Sprintf("00000000-0000-4000-8000-%012d", x.count), Name: "sim", Payload: []byte(h.name)}
 	x.w.checks.events.Fired(e.ID, x.w.Now())
 	h.input(func() {
-		if err := h.node.FireEvent(e); err != nil && !h.leaving {
+		switch err := h.node.FireEvent(e); {
+		case err == nil && !h.server && len(h.node.Members()) == 1:
+			x.w.fail("core", "%s accepts an event before it has joined", h.name)
+		case err != nil && !h.leaving && !errors.Is(err, swim.ErrJoining):
 			x.w.fail("core", "%s cannot fire an event: %v", h.name, err)
 		}
 	})

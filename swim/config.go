@@ -115,6 +115,10 @@ type Config struct {
 	// it, but WithDefaults does not.
 	Coordinates bool
 
+	// ShareResults saves the copies of tags and payloads in members, events and questions, which large pools feel. The
+	// driver must then never change a map or a slice that the Node has returned.
+	ShareResults bool
+
 	// Without has the rules that are switched off, to compare protocols.
 	Without Rules
 

@@ -33,7 +33,7 @@ func (n *Node) EventClock() uint64 { return uint64(n.events.clock) }
 
 // FireEvent sends a user event to all members, including this one. It fails with ErrEvent if the name is empty, if name
 // and payload are larger than Config.MaxEvent, or if too many events and queries are queued for broadcast. After Leave
-// it fails with ErrLeft. The payload must not be changed afterwards.
+// it fails with ErrLeft, and while this member joins a pool with ErrJoining.
 func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesce bool) error {
 	n.advance(now)
 	switch {
@@ -45,11 +45,13 @@ func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesc
 		return fmt.Errorf("%w: user event exceeds configured limit of %d bytes: name and payload have %d; "+
 			"store the payload in a key and send the key's name",
 			ErrEvent, n.cfg.MaxEvent, len(name)+len(payload))
+	case n.isJoining():
+		return fmt.Errorf("%w: %w", ErrEvent, ErrJoining)
 	case n.net.broadcasts.len() >= maxBurst:
 		return fmt.Errorf("%w: %d events and queries are queued for broadcast; try again in a few seconds",
 			ErrEvent, n.net.broadcasts.len())
 	}
-	e := n.events.stamp(name, payload, coalesce, n.DefaultQueryTimeout())
+	e := n.events.stamp(name, slices.Clone(payload), coalesce, n.DefaultQueryTimeout())
 	n.events.last = n.rememberEvent(e, true)
 	n.check()
 	return nil
@@ -202,7 +204,9 @@ func (s *events) deliver(h *heardEvent) {
 func (s *events) emit(h *heardEvent) {
 	s.stats.EventsDelivered++
 	s.measure(MetricUserEvent, 1)
-	s.out.UserEvents = append(s.out.UserEvents, h.asOf(s.now))
+	e := h.asOf(s.now)
+	e.Payload = s.handOut(e.Payload)
+	s.out.UserEvents = append(s.out.UserEvents, e)
 }
 
 // release removes the first held event that matches, and returns it or nil.

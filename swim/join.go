@@ -3,6 +3,7 @@ package swim
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -15,6 +16,9 @@ var (
 	ErrTooManyJoins = errors.New("swim: too many joins are in progress; try again when they have finished")
 	// ErrAddress is in a JoinResult when no connection to such an address is possible.
 	ErrAddress = errors.New("swim: the address needs an IP without zone and a port")
+	// ErrJoining is wrapped by the errors of FireEvent and Ask while a member that knows no live member awaits the
+	// result of Join or Rejoin. It does not know the pool's Lamport times yet, so other members would drop what it sends.
+	ErrJoining = errors.New("this member has not joined its pool yet; try again when the join has finished")
 	// ErrLeft is the error of calls that are not possible after Leave.
 	ErrLeft = errors.New("swim: this member has left; restart it to join again")
 	// ErrUnknownMember is returned by ForceLeave for a name that is not known.
@@ -28,9 +32,17 @@ var (
 func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	n.advance(now)
 	for _, addr := range addrs {
-		n.joins.start(addr, n.identity.inDoubt)
+		n.joins.start(addr, n.identity.inDoubt, n.retries.isRetry(addr))
 	}
 	n.check()
+}
+
+// isJoining reports whether this member is alone, and about to enter a pool. Retries of seeds and of Rejoin do not
+// count: they go on for ever if this member is a pool of one.
+func (n *Node) isJoining() bool {
+	r := &n.retries
+	return n.members.others() == 0 && (r.searches == 1 && r.mustJoin && r.batch+len(r.responders) > 0 ||
+		slices.ContainsFunc(n.joins.pending, func(j join) bool { return !j.retry }))
 }
 
 // JoinReplay is like Join, but also delivers the user events that the pool remembers from before this member began.
@@ -76,10 +88,11 @@ type join struct {
 	addr    netip.AddrPort
 	seq     uint64
 	expires time.Duration
+	retry   bool // of a seed
 }
 
 // start begins a join. With hold, its request waits for resume.
-func (s *joins) start(addr netip.AddrPort, hold bool) {
+func (s *joins) start(addr netip.AddrPort, hold, retry bool) {
 	var err error
 	switch {
 	case s.members.leaving():
@@ -92,7 +105,7 @@ func (s *joins) start(addr netip.AddrPort, hold bool) {
 		s.stats.JoinsRefused++
 	default:
 		s.seq++
-		s.pending = append(s.pending, join{addr: addr, seq: s.seq, expires: s.now + s.cfg.JoinTimeout})
+		s.pending = append(s.pending, join{addr: addr, seq: s.seq, expires: s.now + s.cfg.JoinTimeout, retry: retry})
 		s.timers.Set(timerJoin, s.pending[0].expires)
 		if !hold {
 			s.request(addr, s.seq, true)

@@ -174,5 +174,5 @@ func (n *Node) emitChange(m *member, old *Update, wasGone bool) {
 func (n *Node) event(t EventType, m *member) {
 	n.measureEvent(t)
 	n.members.changes++
-	n.out.Events = append(n.out.Events, Event{Type: t, Member: m.view()})
+	n.out.Events = append(n.out.Events, Event{Type: t, Member: n.view(m)})
 }

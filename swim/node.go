@@ -295,7 +295,7 @@ func (n *Node) Members() []Member {
 	members := make([]Member, 0, n.members.len()+1)
 	for _, slot := range n.members.ordered() {
 		if m := n.members.member(slot); !m.isHidden() {
-			members = append(members, m.view())
+			members = append(members, n.view(m))
 		}
 	}
 	i, _ := slices.BinarySearchFunc(members, n.cfg.Name, func(m Member, s string) int { return cmp.Compare(m.Name, s) })
@@ -311,7 +311,7 @@ func (n *Node) Member(name string) (Member, bool) {
 	if m == nil || m.isHidden() {
 		return Member{}, false
 	}
-	return m.view(), true
+	return n.view(m), true
 }
 
 // Changes returns a counter that grows whenever the result of Members may have changed. Unlike Output.Events, it also
@@ -322,7 +322,7 @@ func (n *Node) Changes() uint64 { return n.members.changes }
 func (n *Node) NumAlive() int { return n.members.size() }
 
 // Local returns this member.
-func (n *Node) Local() Member { return n.members.self.view() }
+func (n *Node) Local() Member { return n.view(&n.members.self) }
 
 // advance moves the clock. If the driver did not call for long, this process or its host was paused. The acks that are
 // missing from that time say nothing about other members.
@@ -350,8 +350,8 @@ func (n *Node) advance(now time.Duration) {
 	n.members.watch.begin(Input{})
 }
 
-// SetTags replaces this member's tags and gossips them to the pool. The map must not be changed afterwards. It fails
-// with ErrUpdate if the tags are larger than MaxTags, and with ErrLeft after Leave.
+// SetTags replaces this member's tags and gossips them to the pool. It fails with ErrUpdate if the tags are larger
+// than MaxTags, and with ErrLeft after Leave.
 func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
 	n.advance(now)
 	n.members.watch.begin(Input{Retagged: true})
@@ -359,7 +359,7 @@ func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
 		return ErrLeft
 	}
 	c := *n.members.self.claim
-	c.Tags = tags
+	c.Tags = maps.Clone(tags)
 	if err := c.Validate(); err != nil {
 		return err
 	}

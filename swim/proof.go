@@ -56,7 +56,7 @@ func (n *Node) Unconfirmed() (list []Member) {
 	for i := range n.prover.inquiries {
 		if q := &n.prover.inquiries[i]; q.overdue {
 			if m := n.members.get(q.claim.Name); m != nil && isLive(m.claim) && !n.prover.isOver(q, m) {
-				list = append(list, m.view())
+				list = append(list, n.view(m))
 			}
 		}
 	}

@@ -18,8 +18,8 @@ type Query struct {
 	Payload []byte
 	// Nodes are the names of the members to ask. If Nodes is empty, all members are asked.
 	Nodes []string
-	// Tags are regular expressions, by tag. Only members whose tags match are asked. A tag that a member does not have is
-	// empty.
+	// Tags are regular expressions, by tag. Only members are asked whose tags match as a whole, so "prod" does not match
+	// "preprod". A tag that a member does not have is empty.
 	Tags map[string]string
 	// Ack makes every member that is asked acknowledge the query as soon as it arrives.
 	Ack bool
@@ -95,24 +95,32 @@ func (n *Node) DefaultQueryTimeout() time.Duration {
 
 // Ask sends a query to the pool, including this member. Output.Replies has the results. It fails with ErrQuery if the
 // query has no name, is not valid or breaks a limit, or if too many queries are in progress. After Leave it fails with
-// ErrLeft. The contents of q must not be changed afterwards.
+// ErrLeft. While this member joins a pool it fails with ErrJoining, unless q asks only this member.
 func (n *Node) Ask(now time.Duration, q Query) (QueryID, error) {
 	n.advance(now)
 	defer n.check()
 	if n.members.leaving() {
 		return QueryID{}, ErrLeft
 	}
+	if n.isJoining() && !slices.Equal(q.Nodes, []string{n.cfg.Name}) {
+		return QueryID{}, fmt.Errorf("%w: %w", ErrQuery, ErrJoining)
+	}
 	q.Timeout = cmp.Or(q.Timeout, n.DefaultQueryTimeout())
+	q.Payload, q.Nodes, q.Tags = slices.Clone(q.Payload), slices.Clone(q.Nodes), maps.Clone(q.Tags)
+	for tag, expr := range q.Tags {
+		if _, err := regexp.Compile(expr); err == nil { // otherwise Validate reports it
+			q.Tags[tag] = "^(?:" + expr + ")$" // receivers search the tag for the expression
+		}
+	}
 	return n.queries.start(q)
 }
 
 // Respond answers a question. It fails with ErrQuery if the question is unknown, its deadline has passed, or it was
-// answered already. It also fails with ErrQuery if the answer is larger than Config.MaxResponse. The payload must not
-// be changed afterwards.
+// answered already. It also fails with ErrQuery if the answer is larger than Config.MaxResponse.
 func (n *Node) Respond(now time.Duration, id QueryID, payload []byte) error {
 	n.advance(now)
 	defer n.check()
-	return n.queries.respond(id, payload)
+	return n.queries.respond(id, slices.Clone(payload))
 }
 
 // queries broadcasts this member's queries and collects the responses. It also passes on those of other members.
@@ -201,7 +209,8 @@ func (s *queries) add(c QueryCast) {
 	if c.Ack {
 		s.answer(q, Answer{LTime: c.ID.LTime, Number: c.ID.Number, Ack: true})
 	}
-	s.out.Questions = append(s.out.Questions, Question{ID: c.ID, Name: c.Name, Payload: c.Payload, Deadline: q.deadline})
+	s.out.Questions = append(s.out.Questions,
+		Question{ID: c.ID, Name: c.Name, Payload: s.handOut(c.Payload), Deadline: q.deadline})
 }
 
 // respond sends the driver's response to a question.

@@ -233,3 +233,19 @@ func TestAnswersGoToWhoAsked(t *testing.T) {
 	require.Len(t, out.Packets, 1)
 	require.Equal(t, address(7), out.Packets[0].Addr)
 }
+
+func TestQueryMatchesWholeTags(t *testing.T) {
+	t.Parallel()
+	for expr, want := range map[string]string{"prod": "x--", "prod|dev": "x--", "pre|dev": "---", ".*prod": "xx-", "^prod$": "x--", "": "--x"} {
+		w := newNetwork(t, 1)
+		for i, tags := range []map[string]string{{"env": "prod"}, {"env": "preprod"}, nil} {
+			w.join(w.add(i, Config{Tags: tags}), w.peers[0])
+		}
+		w.run(5 * time.Second)
+		w.ask(w.peers[0], Query{Name: "q", Tags: map[string]string{"env": expr}})
+		w.run(2 * time.Second)
+		for i, p := range w.peers {
+			require.Equal(t, want[i] == 'x', len(p.asked) == 1, "%q at %v", expr, p.cfg.Tags)
+		}
+	}
+}

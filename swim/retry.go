@@ -15,6 +15,7 @@ func (n *Node) Rejoin(now time.Duration) {
 	if r := &n.retries; len(r.missing) > 0 && r.batch == 0 {
 		r.missing.startOver()
 		r.mustJoin, r.anybody, r.batch = true, false, fewKnocks
+		r.searches++
 		r.search()
 		r.armRound()
 	}
@@ -67,6 +68,7 @@ type retries struct {
 	missing  rota          // the members of Config.Peers that are not in the member list
 	started  time.Duration // since when they are missing
 	batch    int           // how many of them search asks next; 0: it has asked all
+	searches int           // that Rejoin has begun
 	mustJoin bool          // no join has followed Rejoin yet, and only a join checks this member's name and ID
 	anybody  bool          // search has asked all by name in vain, and now asks by address
 
@@ -87,7 +89,8 @@ type rota []turn
 
 type turn struct {
 	Peer
-	asked bool
+	asked  bool
+	joined bool // Join was called with this seed
 }
 
 func (l rota) startOver() {
@@ -123,6 +126,14 @@ func newRetries(t tools, j *joins, sync *antiEntropy, d *identity) retries {
 		}
 	}
 	return r
+}
+
+// isRetry notes a call of Join, and reports whether the address is a seed that has had such a call before.
+func (r *retries) isRetry(addr netip.AddrPort) (retry bool) {
+	if i := slices.IndexFunc(r.seeds, func(t turn) bool { return t.Addr == addr }); i >= 0 {
+		retry, r.seeds[i].joined = r.seeds[i].joined, true
+	}
+	return retry
 }
 
 // ask knocks at the addresses of peers.
@@ -201,7 +212,7 @@ func (r *retries) pushPull(with responder) {
 	switch {
 	case with.join && r.mustJoin:
 		r.notice(Info, with.name, "Attempting re-join to previously known node: %s: %v", with.name, with.addr)
-		r.joins.start(with.addr, false)
+		r.joins.start(with.addr, false, false)
 	case r.joins.askFirst:
 		r.joins.request(with.addr, 0, false)
 	default:

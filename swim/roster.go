@@ -113,18 +113,6 @@ func (r *roster) toggle(m *member) {
 	r.watch.change(m.claim.Name)
 }
 
-// view returns the member as the driver sees it.
-func (m *member) view() Member {
-	if m.deadline == nil {
-		return Member{Update: *m.claim}
-	}
-	v := Member{Update: *m.claim, Since: m.deadline.since}
-	if m.isLeaving() {
-		v.State = StateLeaving
-	}
-	return v
-}
-
 // noTags marks a member that is known to have no tags. Nil would mean that they are unknown.
 var noTags = map[string]string{}
 

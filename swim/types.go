@@ -132,7 +132,8 @@ type Digest struct {
 	EventsFrom uint64 // 0 if there have been no user events
 }
 
-// Packet is a datagram to, or from, a member: one message with as many piggybacked updates as fit.
+// Packet is a datagram to, or from, a member: one message with as many piggybacked updates as fit. A driver only
+// decodes, encodes and forwards packets, because their contents stay in use at the Node.
 type Packet struct {
 	Addr netip.AddrPort // destination when sent, source when received
 	// Conn identifies an inbound connection, which the remote member has opened. A received packet came over that

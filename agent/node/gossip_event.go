@@ -1,6 +1,8 @@
 package node
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,10 +17,13 @@ import (
 const eventPrefix = "consul:event:"
 
 // FireEvent sends a user event to all agents of the datacenter, including this one. The caller chooses its ID. The
-// error is one of userevent.Validate or swim.FireEvent.
+// error is one of userevent.Validate or swim.FireEvent. It wraps swim.ErrJoining if the agent is not in its cluster yet.
 func (n *Node) FireEvent(e userevent.Event) error {
 	n.begin()
 	if err := e.Validate(); err != nil {
+		return err
+	}
+	if err := n.outsideCluster(); err != nil {
 		return err
 	}
 	e.Version = userevent.MaxVersion
@@ -30,6 +35,24 @@ func (n *Node) FireEvent(e userevent.Event) error {
 		payload = a.Sign(eventPrefix+e.Name, payload)
 	}
 	return n.lan.FireEvent(n.now, eventPrefix+e.Name, payload, false)
+}
+
+// outsideCluster is an error if an event would not get from this agent to its datacenter. Failed servers count, because
+// events need no server to run.
+func (n *Node) outsideCluster() error {
+	members := n.Members()
+	if s := n.server; s != nil {
+		sole := s.otherVoters() == 0 && (n.cfg.Alone() || s.config.HasVoter(n.cfg.Raft.ID))
+		if !sole && len(members) == 1 {
+			return swim.ErrJoining
+		}
+	} else if !slices.ContainsFunc(members, func(m swim.Member) bool {
+		_, isServer := n.cfg.serverOf(m)
+		return isServer
+	}) {
+		return fmt.Errorf("No known Consul servers: %w", swim.ErrJoining)
+	}
+	return nil
 }
 
 // onUserEvents takes user events from gossip, and saves the event clock.

@@ -9,6 +9,7 @@ import (
 	"concord/agent/node/local"
 	"concord/agent/wire"
 	"concord/catalog/userevent"
+	"concord/swim"
 )
 
 // A server fires events for its own agents and for those of other datacenters. An event that comes again is the same
@@ -16,6 +17,7 @@ import (
 func TestFireEvent(t *testing.T) {
 	t.Parallel()
 	n, w := border(t, 1)
+	n.cfg.Expect = 1
 	e := userevent.Event{ID: "11111111-2222-4333-8444-555555555555", Name: "deploy", Payload: []byte("v1"), NodeFilter: "^own$"}
 	n.OnRequest(1, &wire.Request{Datacenter: "dc2", Procedure: &wire.FireEvent{Event: &e}})
 	require.Equal(t, &e, w.request(0).Procedure.(*wire.FireEvent).Event, "it goes to a server of the other datacenter")
@@ -47,6 +49,22 @@ func TestFireEvent(t *testing.T) {
 	n.OnRequest(10, &wire.Request{Procedure: &wire.FireEvent{}})
 	require.Equal(t, wire.Refused, w.lastAnswer().Code)
 	require.ErrorIs(t, n.FireEvent(userevent.Event{}), userevent.ErrInvalid)
+}
+
+func TestEventBeforeTheJoinIsRefused(t *testing.T) {
+	t.Parallel()
+	e := userevent.Event{ID: "11111111-2222-4333-8444-555555555555", Name: "ready"}
+	waiting, _ := border(t, 0)
+	require.ErrorIs(t, waiting.FireEvent(e), swim.ErrJoining, "a server that is neither sole nor joined")
+
+	c := newCluster(t, 1, 0)
+	server, client := c.hosts[0], c.apart(false, func(*Config) {})
+	require.NoError(t, server.FireEvent(userevent.Event{ID: "11111111-2222-4333-8444-000000000001", Name: "sole"}))
+	require.ErrorContains(t, client.FireEvent(e), "No known Consul servers")
+	require.NoError(t, client.joins(server, false))
+	require.NoError(t, client.FireEvent(e))
+	c.pass(5 * time.Second)
+	require.Equal(t, []string{"sole", "ready"}, server.fired)
 }
 
 // No front door has checked the events from gossip. The node drops those that do not come from a datacenter's users.

@@ -91,10 +91,12 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	cfg.Raft.ShareEntries = true
 	n := &Node{cfg: cfg, env: env, rng: rng, roster: newRoster(), lists: lists.New(lists.MaxBytes)}
 	n.now, n.wall = env.Clocks()
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
+	cfg.LAN.Swim.ShareResults, cfg.WAN.Swim.ShareResults = true, true
 	cfg.WAN.Swim.IDScope = datacenterOfWANName
 	cfg.LAN.Swim.CutOff, cfg.WAN.Swim.CutOff = n.SeeksServers, n.SeeksDatacenters
 	cfg.LAN.Swim.Keeper, cfg.LAN.Swim.Witnesses = hasToKnow, n.witnesses

@@ -2,14 +2,13 @@ package serf
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	mathrand "math/rand/v2"
 	"net/netip"
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -40,7 +39,8 @@ type Agent struct {
 	ctx     context.Context // ends with the agent
 	cancel  context.CancelFunc
 
-	tagsMu  sync.Mutex // held while tags change, so that file and pool agree
+	joined  atomic.Bool // a join has succeeded
+	tagsMu  sync.Mutex  // held while tags change, so that file and pool agree
 	closing sync.Once
 	done    chan struct{}
 	code    int // of the process, when done is closed
@@ -126,6 +126,7 @@ func (a *Agent) startPool(remembered *snapshot.State) (err error) {
 		return err
 	}
 	s := a.cfg.swim()
+	s.ShareResults = true
 	s.Name, s.ID, s.Tags, s.Incarnation = a.cfg.NodeName, remembered.ID, a.cfg.Tags, remembered.Incarnation
 	s.EventClock, s.QueryClock, s.Peers = remembered.EventClock, remembered.QueryClock, remembered.Peers(s.Name)
 	if a.bind.Port() != 0 { // else the runner finds one
@@ -137,18 +138,20 @@ func (a *Agent) startPool(remembered *snapshot.State) (err error) {
 	if err != nil {
 		return err
 	}
-	a.pool, err = runner.Start(gossip.Config{Swim: s, Keyring: keyring, KeepKeyring: a.cfg.KeyringFile != "", Random: rand.Reader}, runner.Options{Listen: a.bind, Log: a.log.Structured(), Seed: mathrand.Uint64(), Guards: true,
-		OnOutput: a.onOutput})
+	a.pool, err = runner.Start(gossip.Config{Swim: s, Keyring: keyring, KeepKeyring: a.cfg.KeyringFile != ""},
+		runner.Options{Listen: a.bind, Log: a.log.Structured(), Guards: true, OnOutput: a.onOutput})
 	if err != nil {
 		return fmt.Errorf("Failed to setup the agent: %w", err)
 	}
 	a.bind = a.pool.Addr()
-	if s.EventClock == 0 {
-		return nil
-	}
-	// Events from while the agent was away are news to it. The clock keeps it from delivering older ones again. This comes
-	// before any join, because the first one decides about old events.
-	return a.call(a.ctx, func(now time.Duration, p *gossip.Pool) { p.JoinReplay(now, nil) })
+	return a.call(a.ctx, func(now time.Duration, p *gossip.Pool) {
+		// Events from while the agent was away are news to it. The clock keeps it from delivering older ones again. This
+		// comes before any join, because the first one decides about old events.
+		if s.EventClock != 0 {
+			p.JoinReplay(now, nil)
+		}
+		p.Rejoin(now) // before a client can fire an event
+	})
 }
 
 // onOutput takes the pool's output, in the pool's loop. Events come first: once a caller hears that the agent has left,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,7 +35,11 @@ func (a *Agent) Members(ctx context.Context) ([]ipc.Member, error) {
 func (a *Agent) Event(ctx context.Context, name string, payload []byte, coalesce bool) error {
 	a.log.Printf(logs.Debug, "agent: Requesting user event send: %q. Coalesced: %v. Payload: %q", name, coalesce, payload)
 	var refused error
-	err := a.call(ctx, func(now time.Duration, p *gossip.Pool) { refused = p.FireEvent(now, name, payload, coalesce) })
+	err := a.call(ctx, func(now time.Duration, p *gossip.Pool) {
+		if refused = a.awaitsJoin(p); refused == nil {
+			refused = p.FireEvent(now, name, payload, coalesce)
+		}
+	})
 	refused = plain(refused, swim.ErrEvent)
 	if err = errors.Join(err, refused); err != nil {
 		a.log.Printf(logs.Warn, "agent: failed to send user event: %v", err)
@@ -65,6 +70,9 @@ func (a *Agent) Query(ctx context.Context, q ipc.Query) (<-chan ipc.QueryRecord,
 	err := a.call(ctx, func(now time.Duration, p *gossip.Pool) {
 		if len(a.replies.queries) >= maxQueries {
 			refused = fmt.Errorf("%d queries are already in progress: wait for one to finish", maxQueries)
+			return
+		}
+		if refused = a.awaitsJoin(p); refused != nil && !slices.Equal(q.FilterNodes, []string{a.cfg.NodeName}) {
 			return
 		}
 		var id swim.QueryID

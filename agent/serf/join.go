@@ -12,6 +12,7 @@ import (
 	"concord/agent/serf/logs"
 	"concord/gossip"
 	"concord/internal/sys/sleep"
+	"concord/swim"
 )
 
 // joinTimeout is added to the pool's own limit for a join, because names have to be resolved.
@@ -47,8 +48,20 @@ func (a *Agent) Join(ctx context.Context, addrs []string, replay bool) (int, err
 		a.log.Printf(logs.Warn, "agent: error joining: %v", err)
 		return 0, err
 	}
+	if n > 0 {
+		a.joined.Store(true)
+	}
 	a.log.Printf(logs.Info, "agent: joined: %d nodes", n)
 	return n, nil
+}
+
+// awaitsJoin is an error while the agent is not in the pool that its configuration names. The pool itself knows only of a
+// join that is under way, and not of the next try.
+func (a *Agent) awaitsJoin(p *gossip.Pool) error {
+	if len(a.cfg.StartJoin)+len(a.cfg.RetryJoin) > 0 && !a.joined.Load() && len(p.Members()) == 1 {
+		return swim.ErrJoining
+	}
+	return nil
 }
 
 // joinAll joins addresses and returns how many answered.
@@ -144,23 +157,18 @@ func (a *Agent) retryJoin() {
 	}
 }
 
-// rejoin looks for the members of the snapshot, and begins again in each retry interval while the agent is alone.
+// rejoin looks for the members of the snapshot again in each retry interval, while the agent is alone.
 func (a *Agent) rejoin() {
-	for first := true; ; first = false {
+	for sleep.For(a.ctx, time.Duration(a.cfg.RetryInterval)) {
 		seeks := false
 		err := a.call(a.ctx, func(now time.Duration, p *gossip.Pool) {
-			if seeks = len(p.Sought()) > 0 && (first || p.NumAlive() == 1); seeks {
+			if seeks = len(p.Sought()) > 0 && p.NumAlive() == 1; seeks {
 				p.Rejoin(now)
 			}
 		})
 		if err == nil && !seeks {
 			return
 		}
-		if !first {
-			a.log.Printf(logs.Warn, "serf: Failed to re-join any previously known node, retrying")
-		}
-		if !sleep.For(a.ctx, time.Duration(a.cfg.RetryInterval)) {
-			return
-		}
+		a.log.Printf(logs.Warn, "serf: Failed to re-join any previously known node, retrying")
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"math/rand/v2"
 	"net/netip"
 	"os"
 	"os/signal"
@@ -46,9 +45,10 @@ func main() {
 func run(ctx context.Context, name string, listen, join netip.AddrPort) error {
 	ended, end := context.WithCancelCause(context.Background())
 	defer end(nil)
+	joined := make(chan struct{})
 	member, err := runner.Start(gossip.Config{Swim: swim.Config{Name: name}}, runner.Options{
-		Listen: listen, Seed: rand.Uint64(), Guards: true,
-		OnOutput: func(out *gossip.Output) { report(out, end) },
+		Listen: listen, Guards: true,
+		OnOutput: func(out *gossip.Output) { report(out, joined, end) },
 	})
 	if err != nil {
 		return err
@@ -61,8 +61,13 @@ func run(ctx context.Context, name string, listen, join netip.AddrPort) error {
 	}
 	if join.IsValid() {
 		call(func(now time.Duration, p *gossip.Pool) { p.Join(now, []netip.AddrPort{join}) })
+	} else {
+		close(joined)
 	}
-	go say(os.Stdin, call)
+	go func() {
+		<-joined // until then FireEvent fails with swim.ErrJoining
+		say(os.Stdin, call)
+	}()
 	context.AfterFunc(ctx, func() { call(func(now time.Duration, p *gossip.Pool) { p.Leave(now) }) })
 	<-ended.Done()
 	if err := context.Cause(ended); !errors.Is(err, swim.ErrLeft) {
@@ -72,7 +77,7 @@ func run(ctx context.Context, name string, listen, join netip.AddrPort) error {
 }
 
 // report runs in the member's loop. A program whose output may block would hand the news to another goroutine.
-func report(out *gossip.Output, end func(error)) {
+func report(out *gossip.Output, joined chan<- struct{}, end func(error)) {
 	for _, e := range out.Events {
 		fmt.Println(e.Type, e.Member.Name, e.Member.Addr)
 	}
@@ -82,6 +87,8 @@ func report(out *gossip.Output, end func(error)) {
 	for _, j := range out.Joined {
 		if j.Err != nil {
 			end(fmt.Errorf("cannot join %v: %w", j.Addr, j.Err))
+		} else {
+			close(joined)
 		}
 	}
 	if out.Stop != nil {

@@ -83,6 +83,18 @@ func TestJoinSayFailLeave(t *testing.T) {
 	require.NoError(t, b.Wait())
 }
 
+func TestLineBeforeTheJoin(t *testing.T) {
+	t.Parallel()
+	a := start(t, "-name", "a")
+	first := a.prints("member-join a ")
+	fmt.Fprintln(a.in, "earlier")
+	a.prints(`a says "earlier"`)
+	b := start(t, "-name", "b", "-join", first)
+	a.prints("member-join b")
+	fmt.Fprintln(start(t, "-name", "c", "-join", first).in, "hello")
+	b.prints(`c says "hello"`)
+}
+
 func TestNameInUse(t *testing.T) {
 	t.Parallel()
 	a := start(t, "-name", "a")

@@ -32,9 +32,9 @@ type Schema struct {
 
 // Raft and SWIM are the schemas of raft.Config and swim.Config. They hide what a driver gives each node.
 var (
-	Raft = Schema{Names: map[string]string{"ID": "-"},
+	Raft = Schema{Names: map[string]string{"ID": "-", "ShareEntries": "-"},
 		None: map[string]int64{"election-spread": raftNone, "max-clock-drift-percent": raftNone}}
-	SWIM = Schema{Names: map[string]string{"GossipNodes": "fanout",
+	SWIM = Schema{Names: map[string]string{"GossipNodes": "fanout", "ShareResults": "-",
 		"Name": "-", "ID": "-", "Addr": "-", "Former": "-", "Incarnation": "-", "EventClock": "-", "QueryClock": "-"},
 		None: map[string]int64{"fanout": swimNone, "indirect-checks": swimNone, "gossip-to-the-dead": swimNone}}
 )

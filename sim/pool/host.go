@@ -117,7 +117,7 @@ func (h *Host) Start() {
 	cfg.Name, cfg.ID, cfg.Addr, cfg.Tags, cfg.Former = h.name, h.id, h.addr, h.Tags, h.kept.former
 	cfg.Incarnation, cfg.EventClock, cfg.QueryClock = h.kept.incarnation, h.kept.eventClock, h.kept.queryClock
 	cfg.Peers, h.kept.peers = h.kept.peers, nil
-	cfg.Observe = h.observer(cfg.Observe)
+	cfg.Observe, cfg.ShareResults = h.observer(cfg.Observe), true
 	rng := h.rng.Fork(fmt.Sprint(h.life))
 	g := gossip.Config{Swim: cfg, Claims: w.claims, Random: rng.Fork("sessions")}
 	var err error

@@ -206,7 +206,9 @@ func (t *Trial) fire(h *Host) string {
 	t.fired++
 	event := fmt.Sprintf("%s/%d", h.name, t.fired)
 	h.Do(func(p *gossip.Pool, now time.Duration) {
-		if err := p.FireEvent(now, "trial", []byte(event), false); err != nil {
+		if err := p.FireEvent(now, "trial", []byte(event), false); errors.Is(err, swim.ErrJoining) {
+			event = ""
+		} else if err != nil {
 			t.checks.fail("events", fmt.Errorf("%s cannot fire an event: %w", h.name, err))
 		}
 	})

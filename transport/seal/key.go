@@ -51,8 +51,8 @@ func ParseKey(text string) (*Key, error) {
 // Base64 is the secret as it is written in configurations and keyring files.
 func (k *Key) Base64() string { return base64.StdEncoding.EncodeToString(k.secret) }
 
-// Secret is the key itself. It must not be changed, and not be logged.
-func (k *Key) Secret() []byte { return k.secret }
+// Secret returns a copy of the key itself. It must not be logged.
+func (k *Key) Secret() []byte { return append([]byte(nil), k.secret...) }
 
 // Sum identifies the key without revealing it.
 func (k *Key) Sum() [sha256.Size]byte { return k.sum }

@@ -193,6 +193,7 @@ func TestMembersFiltered(t *testing.T) {
 		"db-1":             {Tags: map[string]string{"role": ""}},
 		"web-1":            {Status: "alive", Name: "web-.*"},
 		"web-2":            {Status: "failed|left"},
+		"web-1 db-1":       {Name: "web|web-1|db-1|2"},
 	} {
 		got, err := c.Members(f)
 		require.NoError(t, err)

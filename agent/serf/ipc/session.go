@@ -213,7 +213,10 @@ func (f *Filter) compile() (func(*Member) bool, error) {
 
 // whole compiles an expression that has to match all of a value.
 func whole(expr string) (*regexp.Regexp, error) {
-	re, err := regexp.Compile("^" + expr + "$")
+	re, err := regexp.Compile(expr) // by itself too, because "a)(b" is valid within the group
+	if err == nil {
+		re, err = regexp.Compile("^(?:" + expr + ")$")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("Failed to compile regex: %w", err)
 	}
