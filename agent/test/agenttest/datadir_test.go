@@ -131,7 +131,7 @@ func TestDataDirectory(t *testing.T) {
 			a.Put("/v1/agent/check/register", `{"Name": "job", "TTL": "1h"}`)
 			a.Put("/v1/agent/check/pass/job", "")
 			a.Put("/v1/agent/token/dns", fmt.Sprintf(`{"Token": %q}`, a.Token))
-			a.Put("/v1/event/fire/deploy", "")
+			w.await("the agent to rejoin", func() bool { return a.Do(patience, "PUT", "/v1/event/fire/deploy", "").OK() })
 		}
 		time.Sleep(time.Minute) // of virtual time: some files are written periodically
 		note := func(role string, a *Agent) {
