@@ -150,6 +150,9 @@ func (n *Node) onPeerLost(ev transport.Event) {
 	}
 	if ev.Class == transport.RPC {
 		n.calls.OnPeerLost(ev.Peer, unsentIDs(ev.Unsent))
+		if ev.Type == transport.Refused {
+			n.calls.OnRefused(ev.Peer)
+		}
 	}
 }
 

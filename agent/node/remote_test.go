@@ -111,6 +111,7 @@ func TestRemoteServerDies(t *testing.T) {
 	t.Parallel()
 	n, w := border(t, 3)
 	n.OnRequest(1, &wire.Request{Procedure: &wire.FireEvent{}, Datacenter: "dc2"})
+	w.respond(n, w.take()[0], &wire.Response{Code: wire.Late, Now: time.Hour}) // the next attempt can be on time
 	first := w.take()[0]
 	n.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: first.To})
 	n.calls.Wake()
@@ -166,6 +167,26 @@ func TestNoRemoteServerAnswers(t *testing.T) {
 	require.Equal(t, wire.NoPath, w.lastAnswer().Code)
 	require.LessOrEqual(t, w.now, n.cfg.HoldTimeout+time.Second)
 	require.Less(t, sent, 1000)
+}
+
+// An event of the transport need not name all attempts that it has not sent. After the first write has waited for a
+// restart in vain, the next one fails at once.
+func TestRemoteServerRefuses(t *testing.T) {
+	t.Parallel()
+	n, w := border(t, 1)
+	for i, limit := range []time.Duration{n.cfg.HoldTimeout + time.Second, 100 * time.Millisecond} {
+		begun := w.now
+		n.OnRequest(uint64(i+1), remoteWrite)
+		for len(w.answers) == i {
+			for _, e := range w.take() {
+				n.OnPeerEvent(transport.Event{Type: transport.Refused, Class: transport.RPC, Peer: e.To})
+			}
+			w.now += 10 * time.Millisecond
+			n.OnTick()
+		}
+		require.Equal(t, wire.NoPath, w.lastAnswer().Code)
+		require.Less(t, w.now-begun, limit)
+	}
 }
 
 func TestNoPath(t *testing.T) {

@@ -100,6 +100,7 @@ type attempt struct {
 	bulk    int           // its part of Forwarder.BulkBytes
 	watch   watch
 	lost    bool // it has ended, or its target does not have it
+	void    bool // it is late on purpose, so no server applies it
 	abroad  bool // the target is in another datacenter
 }
 

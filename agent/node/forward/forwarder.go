@@ -66,6 +66,7 @@ type Forwarder struct {
 	liveness liveness
 	pace     pace
 	contacts map[transport.Addr]*contact
+	outages  map[string]outage // by datacenter
 	detour   detour
 	waiting  waitingReads
 	standIn  standIn
@@ -80,6 +81,7 @@ func New(cfg Config, host Host, rng *prng.Rand) *Forwarder {
 		jitter: rng.Fork("jitter"), writes: map[wire.WriteID]*Call{}, contacts: map[transport.Addr]*contact{},
 		tokens: map[uint64]*Call{}, wakeAt: tick.Never, sent: map[uint64]*Call{}, checkAt: tick.Never,
 		earlier: map[uint64]*earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
+		outages: map[string]outage{},
 		waiting: newWaitingReads(), canceling: canceling{at: never, from: map[inbound]map[uint64]*Call{}},
 		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]time.Duration{}}}
 }

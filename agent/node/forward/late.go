@@ -150,6 +150,8 @@ func (f *Forwarder) IsLate(c *Call) bool {
 func (f *Forwarder) tooLate(c *Call) *wire.Response {
 	resp := &wire.Response{Err: "the request expired in transit"}
 	switch {
+	case f.isDown(c):
+		return noPath()
 	case c.retries.remote > 0 && c.retries.leaderless:
 		resp = NoLeader()
 	case c.retries.remote > 0 || c.silence.noPath:

@@ -11,7 +11,7 @@ import (
 func (f *Forwarder) sendToDatacenter(c *Call) {
 	c.needs = c.Req.Level()
 	target, hops := f.host.Remote.Pick(f.now, c.Req.Datacenter, f.host.Server.Distance, f.ableFor(c)), c.Req.Hops
-	if target == "" || hops > maxHops || hops == maxHops && c.Home != HomePrimary && !f.fromServer(c) {
+	if target == "" || hops > maxHops || hops == maxHops && c.Home != HomePrimary && !f.fromServer(c) || f.isDown(c) {
 		f.respond(c, noPath())
 		return
 	}

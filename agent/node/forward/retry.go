@@ -53,6 +53,9 @@ func (f *Forwarder) noteResponse(c *Call, a *attempt, resp *wire.Response) {
 	f.host.Agent.Received(c.Req, resp)
 	f.host.Local.Responded(a.target)
 	f.host.Remote.Responded(a.target)
+	if resp.Code == wire.OK || !f.isDetour(a.target, c.Req) {
+		delete(f.outages, c.Req.Datacenter)
+	}
 	if resp.Why() == wire.ReasonNoPath && f.isDetour(a.target, c.Req) {
 		f.host.Local.Failed(a.target)
 	}
@@ -105,6 +108,9 @@ func (f *Forwarder) onRecalled(c *Call, _ input) {
 }
 
 func (f *Forwarder) onPeerLost(c *Call, in input) {
+	// One event may concern several attempts, and name only the first as unsent. All after a failure are void, because
+	// their target's clock is unknown again.
+	in.unsent = in.unsent || c.attempt.void && f.crosses(c.Req)
 	c.attempt.lost = c.attempt.lost || in.unsent
 	f.leave(c)
 	if !in.unsent {

@@ -31,6 +31,7 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	req.Timeout -= req.Timeout / hopShare
 	if req.Once() {
 		f.prepareWrite(c, &req)
+		c.attempt.void = req.Until == longPast
 	}
 	if c.attempt.bytes = len(req.Command); c.retries.parkedIn != "" { // the command may have another link before it
 		c.attempt.bytes = len(c.Req.Command)
