@@ -310,6 +310,8 @@ type Replication struct {
 	Error             string // of the last failure
 	// Lost is the former cluster of the primary datacenter whose records are kept; empty: there is none.
 	Lost string
+	// Denied tells that there is no replication token, or that the primary datacenter rejects it.
+	Denied bool
 }
 
 // RaftServer is a server in the answer to RaftConfiguration.

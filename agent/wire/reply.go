@@ -122,6 +122,8 @@ func (r *Replication) Fields(c *field.Coder) {
 	c.String(&r.Error)
 	c.Rare()
 	c.String(&r.Lost)
+	c.Rare()
+	c.Bool(&r.Denied)
 }
 
 func (s *RaftServer) Fields(c *field.Coder) {

@@ -25,6 +25,9 @@ const (
 	statusServiceUnavailable  = 503
 )
 
+// ErrNoPath is the error of a request that has not reached another datacenter.
+var ErrNoPath = NewError(statusInternalServerError, "No path to datacenter")
+
 // ErrorOf is the error in a response, or nil.
 func ErrorOf(resp *wire.Response) error {
 	switch resp.Code {
@@ -34,6 +37,8 @@ func ErrorOf(resp *wire.Response) error {
 		return NewError(statusBadRequest, resp.Err)
 	case wire.NoLeader:
 		return NewError(statusInternalServerError, "No cluster leader")
+	case wire.NoPath:
+		return ErrNoPath
 	case wire.Denied:
 		return NewError(statusForbidden, resp.Err)
 	case wire.Conflict:

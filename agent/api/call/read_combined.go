@@ -38,6 +38,22 @@ func (c *Call) Combine(all ...catalog.Query) error {
 	return ErrorOf(resp)
 }
 
+// AwaitChange waits until the result of a query changes in one of some datacenters. seen has the index of each.
+func (c *Call) AwaitChange(what catalog.Query, seen map[string]uint64) error {
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel() // the others need not wait any more
+	agent, first := detached{c.agent(), c.pipeline.limited}, make(chan *wire.Response, len(seen))
+	for datacenter, index := range seen {
+		if datacenter == c.pipeline.cfg.Datacenter {
+			datacenter = ""
+		}
+		req := &wire.Request{Datacenter: datacenter,
+			Read: &wire.Read{Query: what, Consistency: c.Consistency, MinIndex: index, Wait: c.Wait}}
+		go func() { first <- agent.Do(ctx, req) }()
+	}
+	return ErrorOf(<-first)
+}
+
 // Peek reads at once and leaves Meta alone. It is for finding out what to Combine.
 func (c *Call) Peek(what catalog.Query) *wire.Response {
 	return c.agent().Do(c.ctx, &wire.Request{Datacenter: c.RemoteDC,

@@ -71,9 +71,9 @@ func (q *request) lookupError(err error) error {
 	return err
 }
 
-// lookup reads a policy or a role.
-func lookup[T any](q *request, query catalog.Query, kind string) (*T, error) {
-	list, err := q.call.Read(query)
+// lookup reads one record of the ACL system.
+func lookup[T any](read func(catalog.Query) (any, error), query catalog.Query, kind string) (*T, error) {
+	list, err := read(query)
 	if err != nil {
 		return nil, err
 	}

@@ -36,20 +36,13 @@ func readAuthMethod(q *request) (any, error) {
 	if q.Arg == "" {
 		return nil, BadRequest("Missing auth method name")
 	}
-	return lookup[catalog.AuthMethod](q, &catalog.AuthMethodsQuery{Name: q.Arg}, "auth method")
+	return lookup[catalog.AuthMethod](q.call.Read, &catalog.AuthMethodsQuery{Name: q.Arg}, "auth method")
 }
 
 // recordToChange is the record that the client wants to change, nil if it is not there. Without the permission to
 // write, the client learns nothing else, not even what is wrong with its request.
 func recordToChange[T any](q *request, query catalog.Query) (*T, error) {
-	resp := q.call.Send(&wire.Request{Read: &wire.Read{Query: query}})
-	if err := call.ErrorOf(resp); err != nil {
-		return nil, err
-	}
-	if list := resp.Answer.Value.([]*T); len(list) > 0 {
-		return list[0], nil
-	}
-	return nil, nil
+	return recordIn[T](q, "", &wire.Read{Query: query})
 }
 
 // writeAuthMethod creates or replaces an auth method, whatever the path.
@@ -72,6 +65,9 @@ func writeAuthMethod(q *request) (any, error) {
 	if err := catalog.Prepare(w); err != nil {
 		return nil, &userError{err.Error()}
 	}
+	if err := q.checkLocality(&m); err != nil {
+		return nil, err
+	}
 	if old != nil && m.Type == "" {
 		w.Method.Type = old.Type
 	}
@@ -89,6 +85,18 @@ func writeAuthMethod(q *request) (any, error) {
 		q.api.log.Warn("acl: an auth method may not work", "auth_method", m.Name, "warning", why)
 	}
 	return written, err
+}
+
+// checkLocality refuses a method for global tokens in a secondary datacenter, where each login with it would fail.
+func (q *request) checkLocality(m *catalog.AuthMethod) error {
+	if !m.Global() {
+		return nil
+	}
+	status, err := q.replication(0)
+	if status.Replication != nil {
+		return &userError{"Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter"}
+	}
+	return err
 }
 
 // tryAuthMethod tells why an auth method cannot work. The servers find out whether they reach those that it names.
@@ -124,7 +132,7 @@ func readBindingRule(q *request) (any, error) {
 	if err := checkID("binding rule", q.Arg); err != nil {
 		return nil, q.lookupError(err)
 	}
-	return lookup[catalog.BindingRule](q, &catalog.BindingRulesQuery{ID: q.Arg}, "binding rule")
+	return lookup[catalog.BindingRule](q.call.Read, &catalog.BindingRulesQuery{ID: q.Arg}, "binding rule")
 }
 
 func createBindingRule(q *request) (any, error) { return q.writeBindingRule("") }

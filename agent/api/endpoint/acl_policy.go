@@ -17,7 +17,7 @@ type policyStub struct {
 }
 
 func listPolicies(q *request) (any, error) {
-	list, err := q.call.Read(&catalog.PoliciesQuery{})
+	list, err := q.readGrants(&catalog.PoliciesQuery{})
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func readPolicy(q *request) (any, error) {
 	if err := checkID("policy", q.Arg); err != nil {
 		return nil, q.lookupError(err)
 	}
-	p, err := lookup[catalog.Policy](q, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
+	p, err := lookup[catalog.Policy](q.readGrants, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
 	if err != nil || !q.has("canonical") {
 		return p, err
 	}
@@ -48,7 +48,7 @@ func readPolicyByName(q *request) (any, error) {
 	if q.Arg == "" {
 		return nil, BadRequest("Missing policy Name")
 	}
-	return lookup[catalog.Policy](q, &catalog.PoliciesQuery{Name: q.Arg}, "policy")
+	return lookup[catalog.Policy](q.readGrants, &catalog.PoliciesQuery{Name: q.Arg}, "policy")
 }
 
 // policyBody is a policy as clients write it.
@@ -82,6 +82,8 @@ func writePolicy(q *request) (any, error) {
 	create := q.Arg == ""
 	if p.ID, p.Compiled = q.Arg, rules; create {
 		p.ID = uuid.NewString()
+	} else if err := refuseOldCopy[catalog.Policy](q, p.RaftIndex, &catalog.PoliciesQuery{ID: p.ID}); err != nil {
+		return nil, err
 	}
 	written, err := writeRecord[catalog.Policy](q, &catalog.WritePolicy{Policy: p, Create: create})
 	if err != nil {

@@ -13,7 +13,7 @@ func listRoles(q *request) (any, error) {
 			return nil, q.lookupError(err)
 		}
 	}
-	return q.call.Read(&catalog.RolesQuery{Policy: id})
+	return q.readGrants(&catalog.RolesQuery{Policy: id})
 }
 
 func readRole(q *request) (any, error) {
@@ -23,14 +23,14 @@ func readRole(q *request) (any, error) {
 	if err := checkID("role", q.Arg); err != nil {
 		return nil, q.lookupError(err)
 	}
-	return lookup[catalog.Role](q, &catalog.RolesQuery{ID: q.Arg}, "role")
+	return lookup[catalog.Role](q.readGrants, &catalog.RolesQuery{ID: q.Arg}, "role")
 }
 
 func readRoleByName(q *request) (any, error) {
 	if q.Arg == "" {
 		return nil, BadRequest("Missing role Name")
 	}
-	return lookup[catalog.Role](q, &catalog.RolesQuery{Name: q.Arg}, "role")
+	return lookup[catalog.Role](q.readGrants, &catalog.RolesQuery{Name: q.Arg}, "role")
 }
 
 // roleBody is a role as clients write it.
@@ -51,6 +51,8 @@ func writeRole(q *request) (any, error) {
 	create := q.Arg == ""
 	if r.ID = q.Arg; create {
 		r.ID = uuid.NewString()
+	} else if err := refuseOldCopy[catalog.Role](q, r.RaftIndex, &catalog.RolesQuery{ID: r.ID}); err != nil {
+		return nil, err
 	}
 	return writeRecord[catalog.Role](q, &catalog.WriteRole{Role: r, Create: create})
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"concord/agent/api/call"
-	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/acl"
 )
@@ -30,47 +29,21 @@ func listTokens(q *request) (any, error) {
 			return nil, q.lookupError(err)
 		}
 	}
-	return q.call.Read(list)
+	return q.readTokens(list)
 }
 
 // errNoSuchToken looks like a missing permission, as Consul's response does.
 var errNoSuchToken = call.NewError(http.StatusForbidden, "token does not exist: ACL not found")
 
-func (q *request) findToken(query *catalog.TokensQuery) (*catalog.Token, error) {
-	list, err := q.call.Read(query)
+// oneToken takes the result of a query for one token.
+func (q *request) oneToken(found []*catalog.Token, err error) (*catalog.Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found := list.([]*catalog.Token); len(found) > 0 {
-		return found[0], nil
+	if len(found) == 0 {
+		return nil, q.lookupError(errNoSuchToken)
 	}
-	if t := q.findInPrimary(query); t != nil {
-		return t, nil
-	}
-	return nil, q.lookupError(errNoSuchToken)
-}
-
-// findInPrimary finds a global token for a secondary datacenter that does not replicate tokens; nil: there is none.
-// Such a datacenter forwards the creation of a token, so its clients expect to read the token there.
-func (q *request) findInPrimary(query *catalog.TokensQuery) *catalog.Token {
-	if query.Accessor == "" {
-		return nil
-	}
-	status := q.call.Send(&wire.Request{Procedure: &wire.ReplicationStatus{}})
-	if status.Code != wire.OK || status.Reply.Replication == nil || status.Reply.Replication.Tokens {
-		return nil
-	}
-	defer func(asked string) { q.call.RemoteDC = asked }(q.call.RemoteDC)
-	q.call.RemoteDC = ""
-	q.call.InDatacenter(status.Reply.Replication.Source)
-	resp := q.call.Send(&wire.Request{Read: &wire.Read{Query: query}})
-	if resp.Code != wire.OK {
-		return nil
-	}
-	if found := resp.Answer.Value.([]*catalog.Token); len(found) > 0 && !found[0].Local {
-		return found[0]
-	}
-	return nil
+	return found[0], nil
 }
 
 // expandedToken is a token with all that it grants.
@@ -91,7 +64,7 @@ func readToken(q *request) (any, error) {
 	if err := checkID("token", q.Arg); err != nil {
 		return nil, q.lookupError(err)
 	}
-	t, err := q.findToken(&catalog.TokensQuery{Accessor: q.Arg, Expanded: q.has("expanded"), Used: true})
+	t, err := q.oneToken(q.readTokens(&catalog.TokensQuery{Accessor: q.Arg, Expanded: q.has("expanded"), Used: true}))
 	if err != nil || t.Expansion == nil {
 		return t, err
 	}
@@ -106,11 +79,12 @@ func readOwnToken(q *request) (any, error) {
 	if q.call.Caller.Secret == "" && token == catalog.Fingerprint("") {
 		return nil, q.lookupError(errNoSuchToken)
 	}
-	t, err := q.findToken(&catalog.TokensQuery{Secret: token, Used: true})
+	v, err := q.call.Read(&catalog.TokensQuery{Secret: token, Used: true})
 	if err != nil && err.Error() == catalog.ErrNoToken.Error() {
 		return nil, errNoSuchToken
 	}
-	return t, err
+	found, _ := v.([]*catalog.Token)
+	return q.oneToken(found, err)
 }
 
 // tokenBody is a token as clients write it.
@@ -168,7 +142,11 @@ func updateToken(q *request) (any, error) {
 	case q.Arg == "":
 		return q.createToken(t)
 	}
-	t.AccessorID = q.Arg
+	if t.AccessorID = q.Arg; !t.Local {
+		if err := refuseOldCopy[catalog.Token](q, t.RaftIndex, &catalog.TokensQuery{Accessor: q.Arg}); err != nil {
+			return nil, err
+		}
+	}
 	if q.Strict && t.Name == "" && checkID("token", q.Arg) == nil {
 		if err := q.keepName(&t); err != nil {
 			return nil, err
@@ -179,19 +157,12 @@ func updateToken(q *request) (any, error) {
 
 // keepName gives a token its stored name, which a strict client has not seen, and so cannot write back.
 func (q *request) keepName(t *catalog.Token) error {
-	query := &catalog.TokensQuery{Accessor: t.AccessorID}
-	resp := q.call.Send(&wire.Request{Read: &wire.Read{Query: query}})
-	if resp.Code == wire.Denied { // the write is denied too, and names the permission that it lacks
+	old, err := q.tokenToChange(t.AccessorID)
+	if isDenial(err) { // the write is denied too, and names the permission that it lacks
 		return nil
 	}
-	if err := call.ErrorOf(resp); err != nil {
+	if old == nil {
 		return err
-	}
-	var old *catalog.Token
-	if found := resp.Answer.Value.([]*catalog.Token); len(found) > 0 {
-		old = found[0]
-	} else if old = q.findInPrimary(query); old == nil {
-		return nil
 	}
 	t.Name, t.AuthMethod = old.Name, cmp.Or(t.AuthMethod, old.AuthMethod) // a name that the method implies is not stored
 	return nil
@@ -219,12 +190,12 @@ func cloneToken(q *request) (any, error) {
 	if err := q.needACL(acl.Write); err != nil {
 		return nil, err
 	}
-	old, err := q.findToken(&catalog.TokensQuery{Accessor: q.Arg})
-	if err != nil {
-		if clone := q.firstClone(); clone != nil { // the original was deleted since
-			return clone, nil
+	old, err := q.tokenToChange(q.Arg)
+	if old == nil {
+		if first := q.firstResult(); first != nil && first.Record != nil { // the original was deleted since
+			return first.Record.Value.([]*catalog.Token)[0], nil
 		}
-		return nil, err
+		return nil, q.lookupError(cmp.Or[error](err, errNoSuchToken))
 	}
 	if old.AuthMethod != "" {
 		return nil, &userError{"Cannot clone a token created from an auth method"}
@@ -233,21 +204,6 @@ func cloneToken(q *request) (any, error) {
 	t.AccessorID, t.SecretID, t.CreateTime = "", "", body.CreateTime
 	t.Name, t.Description = cmp.Or(body.Name, t.Name), cmp.Or(body.Description, t.Description)
 	return q.createToken(t)
-}
-
-// firstClone returns what an earlier request with the same idempotency key created; nil: there is none. The receipt of
-// a global token is in the primary datacenter.
-func (q *request) firstClone() *catalog.Token {
-	first, _ := q.call.FirstResult()
-	if primary := q.api.cfg.PrimaryDatacenter; first == nil && primary != "" && primary != q.call.Datacenter() {
-		defer func(asked string) { q.call.RemoteDC = asked }(q.call.RemoteDC)
-		q.call.InDatacenter(primary)
-		first, _ = q.call.FirstResult()
-	}
-	if first == nil || first.Record == nil {
-		return nil
-	}
-	return first.Record.Value.([]*catalog.Token)[0]
 }
 
 func deleteToken(q *request) (any, error) {

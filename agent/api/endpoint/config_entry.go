@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -89,7 +90,9 @@ func writeConfig(q *request) (any, error) {
 	if err := q.checkExclusions(fields); err != nil {
 		return nil, err
 	}
-	written, err := q.writeEntry(e)
+	var seen catalog.RaftIndex
+	_ = json.Unmarshal(p, &seen) // only the servers set these fields, so they need not be numbers
+	written, err := q.writeEntry(e, seen)
 	if written == true {
 		q.logWarnings(fields)
 	}
@@ -138,15 +141,23 @@ func storable(fields entry.Entry) (*catalog.ConfigEntry, error) {
 	return e, nil
 }
 
-func (q *request) writeEntry(e *catalog.ConfigEntry) (_ any, err error) {
+// writeEntry stores an entry. seen are the indexes in the request's body.
+func (q *request) writeEntry(e *catalog.ConfigEntry, seen catalog.RaftIndex) (_ any, err error) {
 	w := &catalog.WriteConfigEntry{Entry: *e, CAS: q.Params.Get("cas") != ""}
-	if !w.CAS {
-		return q.changeConfig(w)
+	if w.CAS {
+		if w.Entry.ModifyIndex, err = q.casIndex(); err != nil {
+			return nil, err
+		}
+		e.RaftIndex = seen
+		return q.changeConfigAt(w, &w.Entry.ModifyIndex, e)
 	}
-	if w.Entry.ModifyIndex, err = q.casIndex(); err != nil {
-		return nil, err
+	if catalog.HomeOf(w) == catalog.HomePrimary {
+		query := &catalog.ConfigEntriesQuery{Kind: e.Kind, Name: e.Name, One: true}
+		if err := refuseOldCopy[catalog.ConfigEntry](q, seen, query); err != nil {
+			return nil, err
+		}
 	}
-	return q.changeConfigIf(w, e.Kind, e.Name, e.Text)
+	return q.changeConfig(w)
 }
 
 // checkForProxies refuses an entry that proxies cannot use, unless the stored one has the same faults.
@@ -170,16 +181,16 @@ func (q *request) checkForProxies(e entry.Entry) error {
 
 // changeConfigIf applies a command with a condition. If that does not hold, it is no failure as long as the entry is
 // already as the client wants it. So clients can try again. No text: the client wants no entry.
-func (q *request) changeConfigIf(c catalog.Command, kind, name, text string) (any, error) {
+func (q *request) changeConfigIf(c catalog.Command, want *catalog.ConfigEntry) (any, error) {
 	ok, err := q.changeConfig(c)
 	if err != nil || ok == true {
 		return ok, err
 	}
 	if catalog.HomeOf(c) == catalog.HomePrimary {
-		q.call.InDatacenter(q.api.cfg.PrimaryDatacenter) // a replica may be older than the refusal
+		q.usePrimary() // a replica may be older than the refusal
 	}
-	resp := q.call.Send(&wire.Request{Read: &wire.Read{Query: &catalog.ConfigEntriesQuery{Kind: kind, Name: name,
-		One: true}}})
+	resp := q.call.Send(&wire.Request{Read: &wire.Read{Query: &catalog.ConfigEntriesQuery{Kind: want.Kind,
+		Name: want.Name, One: true}}})
 	if resp.Code == wire.Denied { // mesh:write changes a gateway's entry, but does not read it
 		return false, nil
 	}
@@ -190,7 +201,7 @@ func (q *request) changeConfigIf(c catalog.Command, kind, name, text string) (an
 	if found := resp.Answer.Value.([]*catalog.ConfigEntry); len(found) > 0 {
 		there = found[0].Text
 	}
-	return there == text, nil
+	return there == want.Text, nil
 }
 
 // writable refuses kinds that only the servers write.
@@ -222,7 +233,7 @@ func deleteConfig(q *request) (any, error) {
 	if d.Index, err = q.casIndex(); err != nil {
 		return nil, err
 	}
-	return q.changeConfigIf(d, kind, name, "")
+	return q.changeConfigAt(d, &d.Index, &catalog.ConfigEntry{Kind: kind, Name: name})
 }
 
 // changeConfig applies a command, and reports whether its condition held. A replicated entry is written in the primary

@@ -188,8 +188,7 @@ var errForbidden = call.NewError(http.StatusForbidden, "Permission denied")
 
 // editIntentions changes the entry with the intentions for a service. The primary datacenter has it.
 func (q *request) editIntentions(destination string, change func(*entry.ServiceIntentions) error) error {
-	q.call.RemoteDC = ""
-	q.call.InDatacenter(q.api.cfg.PrimaryDatacenter)
+	q.usePrimary()
 	for range maxEdits {
 		done, err := q.editedBefore()
 		if !done && err == nil {
@@ -212,7 +211,7 @@ func (q *request) editOnce(destination string, change func(*entry.ServiceIntenti
 	read := &wire.Read{Query: &catalog.ConfigEntriesQuery{Kind: kind, Name: destination, One: true}}
 	resp := q.call.Send(&wire.Request{Read: read})
 	if err := call.ErrorOf(resp); err != nil {
-		return false, err
+		return false, q.namePrimary(err)
 	}
 	all, index := &entry.ServiceIntentions{Head: entry.Head{Kind: kind, Name: destination}}, uint64(0)
 	if found := resp.Answer.Value.([]*catalog.ConfigEntry); len(found) > 0 {
@@ -361,8 +360,7 @@ func (q *request) editedBefore() (bool, error) {
 		return false, nil
 	}
 	defer func(asked string) { q.call.RemoteDC = asked }(q.call.RemoteDC)
-	q.call.RemoteDC = ""
-	q.call.InDatacenter(q.api.cfg.PrimaryDatacenter)
+	q.usePrimary()
 	for step := nothingToDelete; ; step++ {
 		q.call.SetKeyStep(step)
 		result, err := q.call.FirstResult()

@@ -94,13 +94,12 @@ func (q *request) editByID(verb string, change func(all *entry.ServiceIntentions
 		return err
 	}
 	gone := &userError{fmt.Sprintf("Cannot %s non-existent intention: '%s'", verb, q.Arg)}
-	found, err := q.oneIntention(&catalog.IntentionsQuery{ID: q.Arg})
-	if err == errNoIntention {
-		return gone
+	q.usePrimary()
+	stored, err := recordToChange[catalog.Intention](q, &catalog.IntentionsQuery{ID: q.Arg})
+	if stored == nil {
+		return cmp.Or[error](q.namePrimary(err), gone)
 	}
-	if err != nil {
-		return err
-	}
+	found := shownIntention(stored)
 	q.Trail.noteBody(found)
 	return q.editIntentions(found.DestinationName, func(all *entry.ServiceIntentions) error {
 		i := slices.IndexFunc(all.Sources, func(s *entry.Source) bool { return s.LegacyID == q.Arg })

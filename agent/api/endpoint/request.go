@@ -88,5 +88,5 @@ func (q *request) write(c catalog.Command) (*catalog.Result, error) {
 	if err == nil && result.Tree != nil {
 		q.addHeader("X-Concord-Recorded", strconv.FormatUint(result.Tree.Recorded, 10))
 	}
-	return result, err
+	return result, q.namePrimary(err)
 }

@@ -152,6 +152,7 @@ var sameEverywhere = []string{
 	// The primary datacenter takes these writes.
 	"PUT /v1/config", "DELETE /v1/config/{kind}/{name}",
 	"POST /v1/connect/intentions", "PUT /v1/connect/intentions/exact", "DELETE /v1/connect/intentions/exact",
+	"PUT /v1/connect/intentions/{intention}", "DELETE /v1/connect/intentions/{intention}",
 	// All datacenters have the same roots, and accept each other's certificates.
 	"GET /v1/agent/connect/ca/roots", "GET /v1/agent/connect/ca/leaf/{service}",
 	// Each datacenter answers for its own gateways.

@@ -245,6 +245,7 @@ func (r *replica) describe(enabled, tokens bool) *wire.Replication {
 	}
 	status := r.status
 	status.Source, status.Tokens, status.Lost = r.cfg.Primary, tokens, string(r.primary.Lost())
+	status.Denied = r.denied
 	_, status.Running = r.s.Leadership()
 	return &status
 }
