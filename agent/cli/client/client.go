@@ -118,6 +118,17 @@ func (c *Client) Plain() *Client {
 	return &plain
 }
 
+// Current returns a client whose reads are never stale. Unless datacenter is empty, its requests go there.
+func (c *Client) Current(datacenter string) *Client {
+	current := *c
+	current.query = maps.Clone(c.query)
+	current.query.Del("stale")
+	if datacenter != "" {
+		current.query.Set("dc", datacenter)
+	}
+	return &current
+}
+
 // Until returns a client whose requests, except for streams, are cancelled when ctx ends.
 func (c *Client) Until(ctx context.Context) *Client {
 	limited := *c

@@ -333,6 +333,17 @@ func (n *namedFlags) find(c *call, kind string) (string, error) {
 	return "", fmt.Errorf("Error determining %s ID: No such %[1]s with name: %[2]s", kind, n.name)
 }
 
+// findToChange is find in the primary datacenter, to which the verb's later requests go too.
+func (n *namedFlags) findToChange(c *call, kind string) (string, error) {
+	if n.id == "" && n.name == "" {
+		return "", errNeitherIDNorName
+	}
+	if err := c.usePrimary(); err != nil {
+		return "", err
+	}
+	return n.find(c, kind)
+}
+
 // pickNamed finds the record that the flags name.
 func pickNamed(kind string) func(*flag.FlagSet) func(*call) (string, error) {
 	return func(fs *flag.FlagSet) func(*call) (string, error) {
@@ -342,7 +353,7 @@ func pickNamed(kind string) func(*flag.FlagSet) func(*call) (string, error) {
 			if n.id != "" {
 				c.warnOfIgnored("with -id", "name")
 			}
-			return n.find(c, kind)
+			return n.findToChange(c, kind)
 		}
 	}
 }

@@ -195,6 +195,7 @@ func updateAuthMethod(fs *flag.FlagSet) func(*call) error {
 		if err := f.check(); err != nil {
 			return err
 		}
+		c.readCurrent()
 		m, err := authMethods.find(c, "when retrieving current", f.name, "name", f.name)
 		if err != nil {
 			return err

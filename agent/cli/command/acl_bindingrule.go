@@ -194,6 +194,7 @@ func updateBindingRule(fs *flag.FlagSet) func(*call) error {
 		if err = errors.Join(f.check(), err); err != nil {
 			return err
 		}
+		c.readCurrent()
 		b, err := findRule(c, "when retrieving current", *id)
 		if err != nil {
 			return err

@@ -156,7 +156,7 @@ func updatePolicy(fs *flag.FlagSet) func(*call) error {
 		if err := f.check(); err != nil {
 			return err
 		}
-		id, err := n.find(c, "policy")
+		id, err := n.findToChange(c, "policy")
 		if err != nil {
 			return err
 		}

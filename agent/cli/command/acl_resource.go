@@ -95,21 +95,29 @@ func (r *resource[T]) listBy(fs *flag.FlagSet, query url.Values) func(*call) err
 		if err := c.api.Get("/v1/acl/"+r.all, query, &all); err != nil {
 			return fmt.Errorf("Failed to retrieve the %s list: %w", r.noun(), err)
 		}
-		if r.order != nil {
-			slices.SortFunc(all, r.order)
-		}
-		rows := make([]string, len(all))
-		for i, t := range all {
-			rows[i] = r.row(&o, t)
-		}
-		return o.print(c, all, strings.Join(rows, r.between))
+		return r.printAll(c, &o, all)
 	}
+}
+
+func (r *resource[T]) printAll(c *call, o *output, all []*T) error {
+	if c.api.Filtered() {
+		c.ui.Warn("ACLs hide some of the primary datacenter's records: use a global token to list them.")
+	}
+	if r.order != nil {
+		slices.SortFunc(all, r.order)
+	}
+	rows := make([]string, len(all))
+	for i, t := range all {
+		rows[i] = r.row(o, t)
+	}
+	return o.print(c, all, strings.Join(rows, r.between))
 }
 
 // remove is the setup of a verb that deletes a record.
 func (r *resource[T]) remove(fs *flag.FlagSet) func(*call) error {
 	pick := r.pick(fs)
 	return func(c *call) error {
+		c.readCurrent()
 		id, err := pick(c)
 		if err != nil {
 			return err

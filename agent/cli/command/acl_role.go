@@ -111,7 +111,7 @@ func updateRole(fs *flag.FlagSet) func(*call) error {
 		if err := o.check(); err != nil {
 			return err
 		}
-		id, err := n.find(c, "role")
+		id, err := n.findToChange(c, "role")
 		if err != nil {
 			return err
 		}

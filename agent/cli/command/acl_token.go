@@ -1,13 +1,17 @@
 package command
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"concord/agent/api/endpoint"
 	"concord/catalog"
 )
 
@@ -16,7 +20,7 @@ var tokenVerbs = []verb{
 	aclVerb("token create", "Creates a token", "Creates a token with policies, roles and identities.",
 		"-description='for app' -policy-name=app", createToken),
 	aclVerb("token read", "Shows a token", "Shows a token, or with -self the token of this request.", "-self", readToken),
-	aclVerb("token list", "Lists tokens", "Lists all tokens.", "", tokens.list),
+	aclVerb("token list", "Lists tokens", "Lists all tokens.", "", listTokens),
 	aclVerb("token update", "Updates a token", "Updates the fields that the flags set. Other fields keep their values.",
 		"-accessor-id=2f8a -append-policy-name=db", updateToken),
 	aclVerb("token clone", "Clones a token", "Creates a token with the permissions of another one.",
@@ -245,6 +249,7 @@ func updateToken(fs *flag.FlagSet) func(*call) error {
 		if err := f.check(); err != nil {
 			return err
 		}
+		c.readCurrent()
 		id, err := a.find(c, "Cannot update a token without specifying the -accessor-id parameter")
 		if err != nil {
 			return err
@@ -255,7 +260,7 @@ func updateToken(fs *flag.FlagSet) func(*call) error {
 				"-append-policy-name.")
 		}
 		added.variables = f.variables
-		t, err := tokens.current(c, id)
+		t, err := currentToken(*c, id)
 		if err != nil {
 			return err
 		}
@@ -267,6 +272,52 @@ func updateToken(fs *flag.FlagSet) func(*call) error {
 			return fmt.Errorf("Failed to update token %s: %w", id, err)
 		}
 		return f.token(c, written)
+	}
+}
+
+// currentToken reads a global token in the primary datacenter. It takes a copy of the call, because the write must still
+// pass through the secondary, which may have a record of its own to remove.
+func currentToken(c call, id string) (*token, error) {
+	t, err := tokens.current(&c, id)
+	if err == nil && t.Local || err != nil && !isStatus(err, http.StatusForbidden) { // a replica may lack it yet
+		return t, err
+	}
+	if err := c.usePrimary(); err != nil {
+		return nil, err
+	}
+	return tokens.current(&c, id)
+}
+
+// listTokens shows the local tokens of a secondary datacenter also while the primary is down, but then fails.
+func listTokens(fs *flag.FlagSet) func(*call) error {
+	var o output
+	o.flags(fs)
+	return func(c *call) error {
+		if err := o.check(); err != nil {
+			return err
+		}
+		const path = "/v1/acl/tokens"
+		body, header, err := c.api.DoWithHeader(http.MethodGet, path, nil, nil)
+		if isStatus(err, http.StatusInternalServerError) && !c.http.Stale {
+			part, h, _ := c.api.DoWithHeader(http.MethodGet, path, url.Values{"stale": {""}}, nil)
+			if h.Get(endpoint.IncompleteHeader) != "" {
+				body, header, err = part, h, nil
+			}
+		}
+		all := []*token{}
+		if err == nil {
+			err = json.Unmarshal(body, &all)
+		}
+		if err != nil {
+			return fmt.Errorf("Failed to retrieve the token list: %w", err)
+		}
+		if err := tokens.printAll(c, &o, all); err != nil {
+			return err
+		}
+		if why := header.Get(endpoint.IncompleteHeader); why != "" {
+			return fmt.Errorf("The token list is incomplete: %s", why)
+		}
+		return nil
 	}
 }
 
@@ -345,6 +396,7 @@ func cloneToken(fs *flag.FlagSet) func(*call) error {
 		if err := o.check(); err != nil {
 			return err
 		}
+		c.readCurrent()
 		id, err := a.find(c, "Cannot update a token without specifying the -accessor-id parameter")
 		if err != nil {
 			return err

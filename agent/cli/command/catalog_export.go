@@ -97,6 +97,7 @@ func exportService(fs *flag.FlagSet) func(*call) error {
 // export changes the entry, unless it has changed since it was read.
 func (c *call) export(service string, consumers []consumer) error {
 	const entry = "exported-services/default"
+	c.readCurrent()
 	var e exports
 	if err := c.api.Get("/v1/config/"+entry, nil, &e); err != nil && !notFound(err) {
 		return fmt.Errorf("Error reading config entry %s: %w", entry, err)

@@ -75,6 +75,7 @@ func writeQuery(c *call) error {
 			delete(body, k) // query read prints it, perhaps that of another cluster
 		}
 	}
+	c.readCurrent()
 	old, err := c.findQuery(name)
 	if err != nil {
 		return err
@@ -143,6 +144,7 @@ func readQuery(c *call) error {
 }
 
 func deleteQuery(c *call) error {
+	c.readCurrent()
 	return c.named(func(q *catalog.PreparedQuery) error {
 		if _, err := c.api.Do(http.MethodDelete, "/v1/query/"+q.ID, nil, nil); err != nil {
 			return fmt.Errorf("Error deleting the prepared query: %w", err)

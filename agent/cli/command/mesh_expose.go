@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/agent/cli/client"
 	"concord/catalog/entry"
 )
 
@@ -42,6 +40,9 @@ func exposeService(fs *flag.FlagSet) func(*call) error {
 			return errors.New("An ingress gateway service must be given via the -ingress-gateway flag.")
 		case e.port == 0:
 			return errors.New("A port must be provided via the -port flag.")
+		}
+		if err := c.usePrimary(); err != nil {
+			return err
 		}
 		allowed, err := e.checkIntention(c)
 		if err != nil {
@@ -120,20 +121,10 @@ func (e *expose) checkIntention(c *call) (allowed bool, _ error) {
 	return old != nil, nil
 }
 
-// lacksPermission tells whether the primary datacenter, which stores intentions, is known to deny the write. These
-// requests fail without ACLs, and after any failure the write itself decides.
+// lacksPermission tells whether the primary datacenter, which stores intentions, is known to deny the write. This
+// request fails without ACLs, and after any failure the write itself decides.
 func (e *expose) lacksPermission(c *call) bool {
-	var replication struct{ SourceDatacenter string }
-	if c.api.Get("/v1/acl/replication", nil, &replication) != nil {
-		return false
-	}
-	options := c.http
-	options.Datacenter = cmp.Or(replication.SourceDatacenter, options.Datacenter)
-	primary, err := client.New(options)
-	if err != nil {
-		return false
-	}
-	out, err := primary.Do(http.MethodPost, "/v1/internal/acl/authorize", nil,
+	out, err := c.api.Do(http.MethodPost, "/v1/internal/acl/authorize", nil,
 		[]map[string]string{{"Resource": "intention", "Segment": e.service, "Access": "write"}})
 	var decisions []struct{ Allow bool }
 	return err == nil && json.Unmarshal(out, &decisions) == nil && len(decisions) == 1 && !decisions[0].Allow

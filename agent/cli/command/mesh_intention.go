@@ -182,6 +182,9 @@ func (c *call) intentionIn(file string) (*intention, error) {
 
 func (c *call) createIntention(i *intention, replace bool) error {
 	if replace {
+		if err := c.usePrimary(); err != nil {
+			return err
+		}
 		old, err := c.exactIntention(i.SourceName, i.DestinationName)
 		if err != nil {
 			return fmt.Errorf("Error: %w", err)
@@ -373,7 +376,7 @@ func deleteIntention(c *call) error {
 	default:
 		return errOneOrTwo
 	}
-	// The request is sent even if nothing was found, because a secondary datacenter may not have the intention yet.
+	// The request is sent even if nothing was found, because the token may not see every intention that it can delete.
 	if _, err := c.api.Do(http.MethodDelete, path, query, nil); err != nil {
 		return fmt.Errorf("Error deleting the intention: %w", err)
 	}
@@ -386,7 +389,7 @@ func deleteIntention(c *call) error {
 func (c *call) reportOfDeletion(source, destination string) string {
 	var found map[string][]*intention
 	query := url.Values{"by": {"destination"}, "name": {destination}}
-	if err := c.api.Get(intentionsPath+"/match", query, &found); err != nil {
+	if err := cmp.Or(c.usePrimary(), c.api.Get(intentionsPath+"/match", query, &found)); err != nil {
 		return intentionDeleted + "\nWhether it existed is unknown: " + err.Error()
 	}
 	report := fmt.Sprintf("Intention not found with source %q and destination %q: nothing to delete.", source, destination)

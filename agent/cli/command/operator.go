@@ -185,6 +185,7 @@ func autopilotSet(fs *flag.FlagSet) func(*call) error {
 	fs.Func("upgrade-version-tag", "Consul Enterprise only.", setting(&changes, parseWord,
 		func(a *config) *string { return &a.UpgradeVersionTag }))
 	return func(c *call) error {
+		c.readCurrent()
 		var a config
 		if err := c.api.Get("/v1/operator/autopilot/configuration", nil, &a); err != nil {
 			return fmt.Errorf("Error querying Autopilot configuration: %w", err)

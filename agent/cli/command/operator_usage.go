@@ -1,9 +1,11 @@
 package command
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -42,8 +44,15 @@ func usageInstances(fs *flag.FlagSet) func(*call) error {
 			query.Set("global", "")
 		}
 		var answer struct{ Usage map[string]usage }
-		if err := c.api.Get("/v1/operator/usage", query, &answer); err != nil {
-			return fmt.Errorf("Error fetching usage information: %w", err)
+		err := c.api.Get("/v1/operator/usage", query, &answer)
+		if *all && isStatus(err, http.StatusInternalServerError) {
+			answer.Usage, err = c.usageOfEach()
+		}
+		if err != nil {
+			err = fmt.Errorf("Error fetching usage information: %w", err)
+			if len(answer.Usage) == 0 {
+				return err
+			}
 		}
 		var parts []string
 		if !*connect {
@@ -53,8 +62,21 @@ func usageInstances(fs *flag.FlagSet) func(*call) error {
 			parts = append(parts, connectText(answer.Usage, *all))
 		}
 		c.ui.Output(strings.Join(parts, "\n\n"))
-		return nil
+		return err
 	}
+}
+
+// usageOfEach asks the datacenters one by one. The error names those that are missing.
+func (c *call) usageOfEach() (map[string]usage, error) {
+	var names []string
+	err := c.api.Get("/v1/catalog/datacenters", nil, &names)
+	answer := struct{ Usage map[string]usage }{} // each response adds to the map
+	for _, dc := range names {
+		if failed := c.api.Get("/v1/operator/usage", url.Values{"dc": {dc}}, &answer); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s is not counted: %w", line(dc), failed))
+		}
+	}
+	return answer.Usage, err
 }
 
 // section lays out rows below a title. A total stands behind an empty row.

@@ -179,11 +179,13 @@ func TestReplicationTokenIsSetLater(t *testing.T) {
 		primary := w.Cluster(Spec{Servers: 1, ACL: true})
 		two := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Servers: 3, ACL: true, Primary: primary,
 			ServerConfig: `acl { tokens { replication = "" } }`})
-		require.NotContains(w, two.Servers[0].Get("/v1/acl/policies"), "global-read-only")
+		const status = "/v1/acl/replication"
+		require.Zero(w, get[struct{ ReplicatedIndex int }](two.Servers[0], status).ReplicatedIndex)
 		for _, s := range two.Servers {
 			require.Equal(w, 403, s.as(unknownToken, "PUT /v1/agent/token/replication", `{"Token": "x"}`).Status)
 			s.run("acl", "set-agent-token", "replication", RootToken)
 		}
+		two.Servers[0].awaitText(status, `"ReplicatedIndex":0`, false)
 		two.Servers[0].awaitText("/v1/acl/policies", "global-read-only", true)
 	})
 }
