@@ -45,7 +45,9 @@ func (t *trial) String() string {
 const trialUserAgent = "trial"
 
 func (t *trial) observe(req *wire.Request) {
-	isStep := req.Origin.UserAgent == trialUserAgent
+	// Only a client agent asks for its primary, and the steps must have the same numbers at every agent.
+	_, asksForPrimary := req.Procedure.(*wire.ReplicationStatus)
+	isStep := req.Origin.UserAgent == trialUserAgent && !asksForPrimary
 	t.mu.Lock()
 	if req.Procedure != nil {
 		t.procedures = append(t.procedures, req.Procedure)
