@@ -2,11 +2,11 @@ package wire
 
 import (
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"concord/catalog"
 	"concord/internal/msgpack"
+	"concord/internal/text/escape"
 )
 
 // Origin says which client made a request. The first agent writes it, and it is forwarded unchanged.
@@ -54,7 +54,7 @@ func (o Origin) Bounded() Origin {
 	return o
 }
 
-// Printable returns at most limit bytes of a text, with "?" for invalid UTF-8 and for what cannot be printed.
+// Printable returns at most limit bytes of a text, with "?" for invalid UTF-8 and for control characters.
 func Printable(text string, limit int) string {
 	plain := len(text) <= limit
 	for i := 0; plain && i < len(text); i++ {
@@ -65,7 +65,7 @@ func Printable(text string, limit int) string {
 	}
 	var b strings.Builder
 	for _, r := range text {
-		if r == utf8.RuneError || !unicode.IsPrint(r) {
+		if r == utf8.RuneError || escape.IsControl(r) {
 			r = '?'
 		}
 		if b.Len()+utf8.RuneLen(r) > limit {

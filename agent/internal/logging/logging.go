@@ -14,6 +14,8 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/go-hclog"
+
+	"concord/internal/text/escape"
 )
 
 // Config says how much to log, in which form, and where besides standard output.
@@ -51,8 +53,28 @@ func New(level hclog.Level, json bool, w io.Writer) hclog.Logger {
 }
 
 func options(level hclog.Level, json bool, w io.Writer) *hclog.LoggerOptions {
-	return &hclog.LoggerOptions{Level: level, JSONFormat: json, Output: w, TimeFormat: "2006-01-02T15:04:05.000Z",
-		TimeFn: func() time.Time { return time.Now().UTC() }}
+	return &hclog.LoggerOptions{Level: level, JSONFormat: json, Output: escaper{w, json},
+		TimeFormat: "2006-01-02T15:04:05.000Z", TimeFn: func() time.Time { return time.Now().UTC() }}
+}
+
+// escaper leaves exactly the control characters of an entry escaped. hclog also escapes ordinary spelling in the values
+// of a line, and misses control characters in its message and in JSON.
+type escaper struct {
+	to   io.Writer
+	json bool
+}
+
+func (e escaper) Write(entry []byte) (int, error) {
+	text := string(entry)
+	if e.json {
+		text = escape.JSON(text)
+	} else {
+		text = escape.Controls(escape.Spelling(text), "\n\t")
+	}
+	if _, err := e.to.Write([]byte(text)); err != nil {
+		return 0, err
+	}
+	return len(entry), nil
 }
 
 // flat is a logger that keeps each entry on one line. So tools that read logs, and people who search them, see whole
@@ -142,11 +164,14 @@ func flatten(args []any) []any {
 	return out
 }
 
+// blank tells whether a character is a space that belongs to no name's spelling.
+func blank(r rune) bool { return r < unicode.MaxASCII && unicode.IsSpace(r) }
+
 // OneLine joins the lines of a text: "2 errors occurred:\n\t* a\n\t* b\n" becomes "2 errors occurred: a; b".
 func OneLine(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		line = strings.TrimPrefix(strings.Join(strings.Fields(line), " "), "* ")
+		line = strings.TrimPrefix(strings.Join(strings.FieldsFunc(line, blank), " "), "* ")
 		switch {
 		case line == "":
 			continue

@@ -137,3 +137,14 @@ func TestOutletEndsThoughNobodyReads(t *testing.T) {
 	<-o.done
 	require.Equal(t, "stuck\n", p.String())
 }
+
+func TestOnlyControlCharactersAreEscaped(t *testing.T) {
+	t.Parallel()
+	const spelt = "山田\u3000太郎\u200d"
+	for _, json := range []bool{false, true} {
+		var out strings.Builder
+		New(hclog.Info, json, &out).Info("a\u009b", "name", spelt+"\u202e")
+		require.Contains(t, out.String(), `a\u009b`)
+		require.Contains(t, out.String(), spelt+`\u202e`)
+	}
+}

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"concord/catalog"
 	"concord/internal/invariant"
 	"concord/internal/prng"
+	"concord/internal/text/escape"
 )
 
 // State has the true state of a node's own services and checks, and keeps the catalog in step with it
@@ -316,12 +316,7 @@ const maxLogged = 512
 // log adds one line, even if a value in it has line breaks. The arguments are names and values.
 func (l *State) log(level Level, message string, args ...any) {
 	for i := 1; i < len(args); i += 2 {
-		args[i] = strings.Map(func(r rune) rune {
-			if unicode.IsPrint(r) {
-				return r
-			}
-			return unicode.ReplacementChar
-		}, cut(fmt.Sprint(args[i]), maxLogged))
+		args[i] = escape.Controls(cut(fmt.Sprint(args[i]), maxLogged), "")
 	}
 	l.out.Logs = append(l.out.Logs, Log{level, message, args})
 }

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
 
 	"github.com/hashicorp/go-hclog"
+
+	"concord/internal/text/escape"
 )
 
 // Structured returns a go-hclog logger, for packages that want one. Its lines go into the log.
@@ -27,12 +28,5 @@ func (s sink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	for i := 0; i+1 < len(args); i += 2 {
 		fmt.Fprintf(&b, " %v=%v", args[i], args[i+1])
 	}
-	s.log.Printf(levels[level], "%s", strings.Map(printable, b.String()))
-}
-
-func printable(r rune) rune {
-	if unicode.IsPrint(r) {
-		return r
-	}
-	return unicode.ReplacementChar
+	s.log.Printf(levels[level], "%s", escape.Controls(b.String(), ""))
 }

@@ -2,6 +2,7 @@ package escape
 
 import (
 	"encoding/json"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode"
@@ -30,4 +31,13 @@ func TestJSONKeepsEveryCharacter(t *testing.T) {
 	var decoded []string
 	require.NoError(t, json.Unmarshal([]byte(escaped), &decoded))
 	require.True(t, decoded[0] == all.String(), "a character has changed")
+}
+
+func TestOrdinarySpellingStays(t *testing.T) {
+	t.Parallel()
+	const spelt = "10\u00a0€ 山田\u3000太郎 می\u200cخواهم 👩\u200d💻 \U000e0067"
+	require.Equal(t, spelt, Controls(spelt, ""))
+	require.Equal(t, spelt, JSON(spelt))
+	require.Equal(t, `"`+spelt+`\u202e\\u00a0"`, Spelling(strconv.Quote(spelt+"\u202e"+`\u00a0`)))
+	require.Equal(t, "r\xe9sum\xe9"+`\x9b\n\u200f\u2028`, Name("r\xe9sum\xe9\x9b\n\u200f\u2028"))
 }
