@@ -46,6 +46,8 @@ type applier struct {
 	format uint8
 	// created is the index at which a restored record was created; 0: commands create records now.
 	created uint64
+	// nextTTL is that of the key that is being written.
+	nextTTL TTL
 	// unwatched is a state that nobody reads yet. Then topics do not matter.
 	unwatched bool
 	topics    []Topic

@@ -45,7 +45,11 @@ func (e *DirEntry) AppendJSON(b []byte) []byte {
 	if e.Session != "" {
 		o = o.text(`,"Session":`, e.Session)
 	}
-	return append(o.indexes(e.RaftIndex).time(`,"ModifyTime":`, e.ModifyTime), '}')
+	o = o.indexes(e.RaftIndex).time(`,"ModifyTime":`, e.ModifyTime)
+	if e.TTL != 0 {
+		o = o.text(`,"TTL":`, time.Duration(e.TTL).String())
+	}
+	return append(o, '}')
 }
 
 // object is an unfinished JSON object. Names of fields come with the brace or comma before them.

@@ -13,6 +13,14 @@ import (
 func QueryLevel(q Query) uint8 {
 	needs := level.OfQuery(queries.byType[reflect.TypeOf(q)])
 	switch q := q.(type) {
+	case *KVListQuery:
+		if q.Exact {
+			return SinceShownTTLs
+		}
+	case *PastQuery:
+		if q.Exact {
+			return SinceShownTTLs
+		}
 	case *NearQuery:
 		return max(needs, QueryLevel(q.Query))
 	case *SinceQuery:

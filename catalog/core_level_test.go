@@ -47,6 +47,8 @@ func TestQueryLevels(t *testing.T) {
 		&VirtualRangesQuery{}:                                 level.Concord2,
 		&InitialTokensQuery{}:                                 level.Concord3,
 		&KVListQuery{View: "v"}:                               level.Concord1,
+		&KVListQuery{Exact: true}:                             level.Concord8,
+		&PastQuery{Exact: true}:                               level.Concord8,
 		&PastQuery{View: "v"}:                                 level.Concord3,
 		&NearQuery{Query: &NodesQuery{}}:                      level.Concord1,
 		&NearQuery{Query: &PeerQuery{Query: &RoutingQuery{}}}: level.Concord3,

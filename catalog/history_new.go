@@ -125,7 +125,7 @@ func (vs *versions) find() {
 		for _, v := range vs.all {
 			if subject, last := subjects[v]; last && v.into != nil {
 				if record, ok := vs.r.get([]byte(subject)); ok && accept(v, record) {
-					vs.settle(v, record, lastIndex)
+					vs.settle(v, record, nil)
 				}
 			}
 		}
@@ -188,15 +188,20 @@ func (vs *versions) follow(v *version, row *historyRow) {
 	case row.flags&rowPurged != 0:
 		v.into.NewOmitted = row.whyPurged()
 	case len(old) > 0 && (v.kind == kindEntry || vs.wrote(v, old)): // the status of an entry changes without a row
-		vs.settle(v, old, row.index)
+		vs.settle(v, old, row)
 	}
 	if v.into != nil && v.kind != kindKey {
 		vs.close(v)
 	}
 }
 
-// settle gives a version the record that its subject had before an index, unless a restore lies between them.
-func (vs *versions) settle(v *version, record []byte, before uint64) {
+// settle gives a version the record that its subject had before a row, unless a restore lies between them. Without a
+// row, it is the present record.
+func (vs *versions) settle(v *version, record []byte, next *historyRow) {
+	before := uint64(lastIndex)
+	if next != nil {
+		before = next.index
+	}
 	if slices.ContainsFunc(vs.restores, func(at uint64) bool { return v.index < at && at <= before }) {
 		if before == lastIndex { // a row from before the restore may still have the value
 			return
@@ -206,7 +211,7 @@ func (vs *versions) settle(v *version, record []byte, before uint64) {
 	} else if vs.values += len(record); vs.values > maxPageValues {
 		v.into.NewOmitted = omittedLarge
 	} else {
-		*v.into = NewValue{New: vs.r.subjectJSON(v.kind, v.name, record)}
+		*v.into = NewValue{New: vs.r.subjectJSON(v.kind, v.name, record, next)}
 	}
 	vs.close(v)
 }

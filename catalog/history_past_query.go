@@ -46,6 +46,8 @@ type PastQuery struct {
 	NamesOnly bool
 	// View and From ask for a page, as in KVListQuery.
 	View, From string
+	// Exact keeps the query from servers that show no TTLs.
+	Exact bool
 	viewer
 }
 
@@ -56,6 +58,8 @@ func (q *PastQuery) Fields(c *field.Coder) {
 	c.Rare()
 	c.String(&q.View)
 	c.String(&q.From)
+	c.Rare()
+	c.Bool(&q.Exact)
 }
 
 func (*PastQuery) topics() []Topic { return nil }
@@ -123,6 +127,7 @@ type pastLister struct {
 	past   *past
 	size   int // of the page
 	window *PastWindow
+	mortal bool // the page shows TTLs, and a present key in the scope may have one
 
 	out  *PastKeys
 	used int
@@ -140,6 +145,7 @@ func (l *pastLister) list(from string) Answer {
 	if a.Filtered = !l.readsAnyKey(l.Scope); a.Filtered {
 		return a
 	}
+	l.mortal = !l.NamesOnly && l.r.exists(key(tableKeyTTLs, l.Scope.Key))
 	start := max(from, l.Scope.Key)
 	if l.moveWindow(start); l.window.replaced != "" {
 		return Answer{Value: &PastKeys{replaced: l.window.replaced}, Index: 1}
@@ -222,7 +228,7 @@ func (l *pastLister) merge(from string) {
 			changed = changes[0].name == name
 		}
 		if !changed && l.next == "" && l.reads(acl.Key, name) {
-			l.add(name, record)
+			l.add(name, record, 0)
 		}
 		return l.next == ""
 	})
@@ -239,9 +245,10 @@ func (l *pastLister) addChanged(c *firstChange) {
 	switch {
 	case !c.existed:
 	case l.NamesOnly:
-		l.add(c.name, nil)
+		l.add(c.name, nil, 0)
 	case !c.purged && l.writes(acl.Key, c.name):
-		l.add(c.name, l.r.oldRecord(c))
+		record, ttl := l.r.oldRecord(c)
+		l.add(c.name, record, ttl)
 	case c.purged && !l.Scope.Prefix:
 		l.out.Error = purgedValue(c.name, c.index)
 	}
@@ -250,8 +257,8 @@ func (l *pastLister) addChanged(c *firstChange) {
 // entrySize is about how much memory a DirEntry takes without its texts.
 const entrySize = 128
 
-// add puts a key into the page, or else makes it the first of the next one.
-func (l *pastLister) add(name string, record []byte) {
+// add puts a key into the page, or else makes it the first of the next one. ttl is that of a replaced version.
+func (l *pastLister) add(name string, record []byte, ttl TTL) {
 	if l.NamesOnly {
 		record = nil
 	}
@@ -264,5 +271,8 @@ func (l *pastLister) add(name string, record []byte) {
 		e, err = decodeEntry(name, bytes.Clone(record))
 	}
 	l.r.fail(err)
+	if e.TTL = ttl; ttl == 0 && l.mortal {
+		e.TTL = l.r.keyTTL(&e)
+	}
 	l.out.Entries = append(l.out.Entries, &e)
 }

@@ -118,11 +118,11 @@ func (w *PastWindow) sort() {
 	slices.SortFunc(w.changes, func(a, b firstChange) int { return strings.Compare(a.name, b.name) })
 }
 
-// oldRecord returns the version of a key that a change has replaced.
-func (r *reader) oldRecord(c *firstChange) []byte {
+// oldRecord returns the version of a key that a change has replaced, and its TTL.
+func (r *reader) oldRecord(c *firstChange) ([]byte, TTL) {
 	var row historyRow
 	k := binary.BigEndian.AppendUint32(rowKey(c.queue, c.index), c.place)
 	value, _ := r.get(k)
 	r.decodeRow(&row, k, value)
-	return row.old
+	return row.old, TTL(row.number)
 }

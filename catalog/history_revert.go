@@ -170,7 +170,7 @@ func (c *RevertKeys) plan(a *applier) ([]revertStep, *Reverted) {
 			out.add(name, "skip", &out.Skipped)
 			continue
 		}
-		step, refusal := p.step(r, name, out)
+		step, refusal := p.step(a, name, out)
 		if refusal != nil {
 			return nil, &Reverted{Error: refusal}
 		}
@@ -223,13 +223,14 @@ func (p *past) endedWithSession(r *reader, name string) bool {
 }
 
 // step returns the write that gives a key its past version, and counts it; nil: the key has that value.
-func (p *past) step(r *reader, name string, out *Reverted) (*revertStep, *HistoryError) {
-	then, refusal := p.entry(r, name)
-	now, exists := r.entry(name)
+func (p *past) step(a *applier, name string, out *Reverted) (*revertStep, *HistoryError) {
+	then, refusal := p.entry(&a.reader, name)
+	now, exists := a.entry(name)
 	switch {
 	case refusal != nil:
 		return nil, refusal
-	case then == nil && !exists, then != nil && exists && then.Flags == now.Flags && bytes.Equal(then.Value, now.Value):
+	case then == nil && !exists, then != nil && exists && then.Flags == now.Flags && bytes.Equal(then.Value, now.Value) &&
+		(a.format < SinceShownTTLs || TTL(p.versions[name].ttl) == a.keyTTL(&now)):
 		return nil, nil
 	case now.Session != "":
 		return nil, &HistoryError{HistoryLocked, fmt.Sprintf("The key %q is locked by session %s, so nothing was reverted. "+

@@ -172,7 +172,7 @@ func (l *lister) oldValue(row *historyRow) OldValue {
 	case row.kind == kindCheck && len(row.old) > 0:
 		return l.oldResult(row)
 	}
-	return OldValue{Old: l.r.subjectJSON(row.kind, row.text(textName), row.oldRecord())}
+	return OldValue{Old: l.r.subjectJSON(row.kind, row.text(textName), row.oldRecord(), row)}
 }
 
 // oldResult is the old value of a check. The status is no secret, because the earlier record has it too.
@@ -209,12 +209,19 @@ func (l *lister) formerService(check *historyRow) (service string, left bool) {
 	return service, left
 }
 
-// subjectJSON shows the record of a subject; nil if there is none.
-func (r *reader) subjectJSON(kind historyKind, name string, record []byte) json.RawMessage {
+// subjectJSON shows the record of a subject; nil if there is none. replaced is the row that has the record as its old
+// value, or nil for a present record.
+func (r *reader) subjectJSON(kind historyKind, name string, record []byte, replaced *historyRow) json.RawMessage {
 	if len(record) == 0 {
 		return nil
 	}
-	text, err := json.Marshal(r.subject(kind, name, bytes.Clone(record)))
+	subject := r.subject(kind, name, bytes.Clone(record))
+	if e, isKey := subject.(*DirEntry); isKey && replaced != nil {
+		e.TTL = TTL(replaced.number)
+	} else if isKey {
+		e.TTL = r.keyTTL(e)
+	}
+	text, err := json.Marshal(subject)
 	r.fail(err)
 	return text
 }

@@ -130,7 +130,7 @@ func (u *Undo) carryOut(a *applier) (*Undone, *HistoryError) {
 	out.Name, out.ID = c.text(textName), c.text(textID)
 	out.Unlinked, out.UnlinkedCount = later.unlinked(&a.reader, c)
 	if u.DryRun { // a receipt would keep the values of a real undo beyond a purge
-		out.Old, out.New = a.subjectJSON(c.kind, out.Name, now), a.subjectJSON(c.kind, out.Name, c.old)
+		out.Old, out.New = a.subjectJSON(c.kind, out.Name, now, nil), a.subjectJSON(c.kind, out.Name, c.old, nil)
 	}
 	return out, nil
 }

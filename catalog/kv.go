@@ -37,6 +37,8 @@ type DirEntry struct {
 	RaftIndex
 	// ModifyTime is that of the last change, if the history was on then.
 	ModifyTime time.Time `json:",omitzero" archive:"-"`
+	// TTL is how long the key lasts after its last write, if it expires. A write without it removes it.
+	TTL TTL `json:",omitempty" archive:"-"`
 }
 
 // Fields describes a DirEntry as it is sent. On disk it has a form of its own (appendEntry).
@@ -49,6 +51,8 @@ func (e *DirEntry) Fields(c *field.Coder) {
 	e.indexes(c)
 	c.Since(SinceHistory)
 	describeTime(c, &e.ModifyTime)
+	c.Since(SinceShownTTLs)
+	c.Int64((*int64)(&e.TTL))
 }
 
 // KVOp names the operation of a KVWrite.
@@ -176,7 +180,8 @@ func (a *applier) kvWrite(c *KVWrite) (ok bool, refusal string) {
 // LockIndex never exceeds the index of the log, with which the next holder after a deletion or a restore begins. A
 // transaction may have more holders than that, but nobody sees any of them but the last.
 func (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session string) {
-	if exists && old.Flags == c.Flags && old.Session == session && bytes.Equal(old.Value, c.Value) {
+	if exists && old.Flags == c.Flags && old.Session == session && bytes.Equal(old.Value, c.Value) &&
+		(a.format < SinceShownTTLs || a.keyTTL(&old.DirEntry) == a.nextTTL) {
 		a.endTTL(c.Key)
 		return
 	}
@@ -194,6 +199,9 @@ func (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session strin
 		a.noteKey(c.Key, old, &e)
 	} else {
 		a.noteKey(c.Key, nil, &e)
+	}
+	if old.ModifyIndex == a.index && a.format >= SinceShownTTLs {
+		a.endTTL(c.Key) // that of an earlier operation of the transaction would fit this version, too
 	}
 	if session != old.Session {
 		if session != "" {
@@ -301,10 +309,12 @@ func (*KVGetQuery) effort() Effort                  { return Light }
 func (q *KVGetQuery) redact(s *redactor, v any) any { return s.demand(v, acl.Key, acl.Read, q.Key) }
 
 func (q *KVGetQuery) run(r *reader) Answer {
+	t := find[KeyTTL](r, key(tableKeyTTLs, q.Key)) // first, because agent/node/machine reads a key without a snapshot
 	e, ok := r.entry(q.Key)
 	if !ok {
 		return Answer{Value: (*DirEntry)(nil), Index: r.deletedIndex(q.Key, false)}
 	}
+	e.TTL = t.of(&e)
 	return Answer{Value: &e, Index: e.ModifyIndex}
 }
 
@@ -316,6 +326,8 @@ type KVListQuery struct {
 	View string
 	// From is the key with which the page begins: Answer.Next of the page before. Empty: this is the first page.
 	From string
+	// Exact keeps the query from servers that show no TTLs, and from an agent's copy of the list.
+	Exact bool
 
 	viewer
 }
@@ -325,6 +337,8 @@ func (q *KVListQuery) Fields(c *field.Coder) {
 	c.Rare()
 	c.String(&q.View)
 	c.String(&q.From)
+	c.Rare()
+	c.Bool(&q.Exact)
 }
 
 func (q *KVListQuery) topics() []Topic { return []Topic{{Kind: TopicKV, Name: q.Prefix, Prefix: true}} }
@@ -366,7 +380,7 @@ func (q *KVListQuery) run(r *reader) Answer {
 		list = append(list, &e)
 		return true
 	})
-	return Answer{Value: list, Index: index}
+	return Answer{Value: r.withTTLs(q.Prefix, list), Index: index}
 }
 
 // deletedIndex returns the last index at which the key name was deleted. For a list it is the last deletion of any key

@@ -77,6 +77,6 @@ func (q *KVListQuery) read(r *reader, size int) Answer {
 		a.Index, list = max(a.Index, e.ModifyIndex), append(list, &e)
 		return true
 	})
-	a.Value, a.Filtered = list, keys.hidden
+	a.Value, a.Filtered = r.withTTLs(q.Prefix, list), keys.hidden
 	return a
 }

@@ -15,6 +15,10 @@ const (
 	MaxKeyTTL = 365 * 24 * time.Hour
 )
 
+// SinceShownTTLs is known to the servers whose reads show the TTL of a key. From that level on, a write that changes only
+// the TTL changes the key, and a transaction can set a TTL.
+const SinceShownTTLs = SinceBorders
+
 // MaxKeyTTLs is how many keys one EndKeys may name.
 const MaxKeyTTLs = 1024
 
@@ -39,6 +43,37 @@ func (t *KeyTTL) Fields(c *field.Coder) {
 	c.Int64((*int64)(&t.TTL))
 	c.Uint64(&t.Written)
 	t.indexes(c)
+}
+
+// of returns the TTL of a version of the key, 0 if it has none. t may be nil.
+func (t *KeyTTL) of(e *DirEntry) TTL {
+	if t == nil || t.Written != e.ModifyIndex {
+		return 0
+	}
+	return TTL(t.TTL)
+}
+
+// keyTTL returns the TTL of a key's present version, 0 if it has none.
+func (r *reader) keyTTL(e *DirEntry) TTL { return find[KeyTTL](r, key(tableKeyTTLs, e.Key)).of(e) }
+
+// withTTLs adds their TTLs to entries with a prefix.
+func (r *reader) withTTLs(prefix string, list []*DirEntry) []*DirEntry {
+	if len(list) > 0 && r.exists(key(tableKeyTTLs, prefix)) {
+		for _, e := range list {
+			e.TTL = r.keyTTL(e)
+		}
+	}
+	return list
+}
+
+// resultsWithTTLs adds their TTLs to the keys in the results of an operation.
+func (r *reader) resultsWithTTLs(op *TxnOp, results []TxnResult) []TxnResult {
+	if op.KV != nil && len(results) > 0 && r.exists(key(tableKeyTTLs, op.KV.Key)) {
+		for _, result := range results {
+			result.KV.TTL = r.keyTTL(result.KV)
+		}
+	}
+	return results
 }
 
 // KeyTTLKeys is where the keys of TTLs begin and end in a snapshot.
@@ -73,8 +108,9 @@ func (*WriteWithTTL) home() Home                            { return HomeHere }
 func (c *WriteWithTTL) permit(a *applier, by *Rights) error { return c.Write.permit(a, by) }
 
 func (c *WriteWithTTL) apply(a *applier) Result {
+	a.nextTTL = TTL(c.TTL)
 	r := c.Write.apply(a)
-	if r.OK {
+	if a.nextTTL = 0; r.OK {
 		e, _ := a.entry(c.Write.Key)
 		t := &KeyTTL{c.Write.Key, c.TTL, e.ModifyIndex, RaftIndex{CreateIndex: a.index, ModifyIndex: a.index}}
 		a.setRecord(key(tableKeyTTLs, t.Key), t)

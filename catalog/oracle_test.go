@@ -97,7 +97,7 @@ func (o *oracle) apply(i uint64, cmd Command) (ok bool, refused bool) {
 	case *DestroySession:
 		o.endSession(i, c.ID)
 	case *WriteWithTTL:
-		if ok, refused := o.write(i, &c.Write); !ok {
+		if ok, refused := o.writeFor(i, &c.Write, TTL(c.TTL)); !ok {
 			return ok, refused
 		}
 		o.ttls[c.Write.Key] = KeyTTL{c.Write.Key, c.TTL, o.kv[c.Write.Key].ModifyIndex, RaftIndex{i, i}}
@@ -177,7 +177,7 @@ func (o *oracle) endSession(i uint64, id string) {
 		case s.Behavior == BehaviorDelete:
 			o.drop(i, k)
 		default:
-			e.Session, e.ModifyIndex = "", i
+			e.Session, e.ModifyIndex, e.TTL = "", i, 0
 			o.kv[k] = e
 		}
 	}
@@ -419,7 +419,9 @@ func (o *oracle) putCheck(i uint64, node string, c HealthCheck) {
 	o.checks[k] = c
 }
 
-func (o *oracle) write(i uint64, c *KVWrite) (bool, bool) {
+func (o *oracle) write(i uint64, c *KVWrite) (bool, bool) { return o.writeFor(i, c, 0) }
+
+func (o *oracle) writeFor(i uint64, c *KVWrite, ttl TTL) (bool, bool) {
 	old, exists := o.kv[c.Key]
 	switch c.Op {
 	case KVDeleteTree:
@@ -444,9 +446,9 @@ func (o *oracle) write(i uint64, c *KVWrite) (bool, bool) {
 		if c.Index == 0 && exists || c.Index != 0 && old.ModifyIndex != c.Index {
 			return false, false
 		}
-		o.set(i, c, old.Session)
+		o.set(i, c, old.Session, ttl)
 	case KVSet:
-		o.set(i, c, old.Session)
+		o.set(i, c, old.Session, ttl)
 	case KVLock:
 		if _, delayed := o.delays[c.Key]; delayed {
 			return false, false
@@ -457,12 +459,12 @@ func (o *oracle) write(i uint64, c *KVWrite) (bool, bool) {
 		if old.Session != "" && old.Session != c.Session {
 			return false, false
 		}
-		o.set(i, c, c.Session)
+		o.set(i, c, c.Session, ttl)
 	case KVUnlock:
 		if old.Session != c.Session {
 			return false, false
 		}
-		o.set(i, c, "")
+		o.set(i, c, "", ttl)
 	}
 	return true, false
 }
@@ -475,10 +477,10 @@ func (o *oracle) drop(i uint64, name string) {
 	}
 }
 
-func (o *oracle) set(i uint64, c *KVWrite, session string) {
+func (o *oracle) set(i uint64, c *KVWrite, session string, ttl TTL) {
 	old, exists := o.kv[c.Key]
 	n := DirEntry{Key: c.Key, Value: c.Value, Flags: c.Flags, Session: session, LockIndex: old.LockIndex,
-		RaftIndex: RaftIndex{i, i}}
+		RaftIndex: RaftIndex{i, i}, TTL: ttl}
 	if session != "" && session != old.Session {
 		if n.LockIndex++; old.LockIndex == 0 {
 			n.LockIndex = max(1, o.ended[c.Key])
@@ -491,6 +493,9 @@ func (o *oracle) set(i uint64, c *KVWrite, session string) {
 			delete(o.ttls, c.Key)
 			return
 		}
+	}
+	if old = o.kv[c.Key]; old.ModifyIndex == i {
+		delete(o.ttls, c.Key)
 	}
 	o.kv[c.Key] = n
 }

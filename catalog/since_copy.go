@@ -34,7 +34,7 @@ func Followable(q Query) bool {
 	case *HealthServiceQuery:
 		return true
 	case *KVListQuery:
-		return q.From == ""
+		return q.From == "" && !q.Exact
 	case *KVKeysQuery:
 		return !q.First
 	}

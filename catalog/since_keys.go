@@ -92,7 +92,7 @@ func (k *keyChangeFinder) entries(size int) *Changes {
 			k.removed = append(k.removed, Removed{Key: name})
 		}
 	}
-	return &Changes{Changed: list, Removed: k.removed}
+	return &Changes{Changed: k.withTTLs(k.list.Prefix, list), Removed: k.removed}
 }
 
 // listedNames lists a folder while the viewer may read any key in it.

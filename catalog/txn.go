@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"concord/internal/field"
 )
@@ -97,7 +98,10 @@ func (q *TxnQuery) run(r *reader) Answer {
 		return Answer{}
 	}
 	keys := keyScanner{viewer: q.viewer}
-	a := r.answer(q, answerTxn(q.Ops, func(op *TxnOp) ([]TxnResult, string) { return r.txnRead(op, &keys) }))
+	a := r.answer(q, answerTxn(q.Ops, func(op *TxnOp) ([]TxnResult, string) {
+		results, refusal := r.txnRead(op, &keys)
+		return r.resultsWithTTLs(op, results), refusal
+	}))
 	a.Filtered = keys.hidden && len(a.Value.(*TxnAnswer).Errors) == 0
 	return a
 }
@@ -252,6 +256,9 @@ func (op *TxnOp) check() error {
 		}
 		if len(op.KV.Key) > MaxKeySize {
 			return ErrKeySize
+		}
+		if op.KV.TTL != 0 {
+			return (&WriteWithTTL{KVWrite{Op: txnKVOps[op.Verb], Key: op.KV.Key}, time.Duration(op.KV.TTL)}).validate()
 		}
 	case op.Verb == TxnGet:
 	case op.Node != nil:

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // apply carries out a transaction on an overlay. The overlay is written to the state only if nothing failed.
@@ -11,7 +12,13 @@ func (c *TxnWrite) apply(a *applier) Result {
 	t := applier{reader: reader{view: over}, txn: over, index: a.index, maxGraves: a.maxGraves, graveBatch: a.graveBatch,
 		format: a.format, by: a.by, recorder: a.recorder}
 	t.changes = slices.Clip(t.changes) // a failed transaction leaves none in the memory that is reused
-	answer := answerTxn(c.Ops, t.txnOp)
+	answer := answerTxn(c.Ops, func(op *TxnOp) ([]TxnResult, string) {
+		results, refusal := t.txnOp(op)
+		if t.format >= SinceShownTTLs { // the state keeps results for retries
+			results = t.resultsWithTTLs(op, results)
+		}
+		return results, refusal
+	})
 	a.fail(t.err)
 	if a.err == nil && len(answer.Errors) == 0 {
 		a.fail(over.commit())
@@ -59,7 +66,12 @@ func (a *applier) txnKVWrite(op *TxnOp) (results []TxnResult, refusal string) {
 	if err := c.validate(); err != nil {
 		return nil, err.Error()
 	}
-	ok, refusal := a.kvWrite(c)
+	var ok bool
+	if e.TTL != 0 {
+		ok = (&WriteWithTTL{*c, time.Duration(e.TTL)}).apply(a).OK
+	} else {
+		ok, refusal = a.kvWrite(c)
+	}
 	if refusal != "" {
 		return nil, refusal
 	}

@@ -115,6 +115,7 @@ func (r Record) Entry() (*catalog.DirEntry, error) {
 	}
 	var e mortal
 	err := decode(r.Value, &e)
+	e.DirEntry.TTL = catalog.TTL(e.TTL)
 	return &e.DirEntry, err
 }
 

@@ -60,8 +60,16 @@ func (c *cache) keepKey(version uint64, e *catalog.DirEntry, index uint64) bool 
 	return same
 }
 
+// forgetKeys drops all entries.
+func (c *cache) forgetKeys() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys = cachedKeys{}
+}
+
 // readKey answers the most frequent query, mostly without a snapshot of the store. An existing key is one record, which
-// is at least as new as the returned index. The index of a missing key comes from several, which must be of one state.
+// is at least as new as the returned index. Its TTL is read before it, and so fits unless the key is newer than that
+// index. The index of a missing key comes from several records, which must be of one state.
 func (m *Machine) readKey(q *catalog.KVGetQuery) (catalog.Answer, uint64, error) {
 	kept, applied, version := m.cache.key(q.Key)
 	if kept != nil {
@@ -73,7 +81,7 @@ func (m *Machine) readKey(q *catalog.KVGetQuery) (catalog.Answer, uint64, error)
 	m.mu.RUnlock()
 	answer.Index = max(answer.Index, line.least)
 	e, _ := answer.Value.(*catalog.DirEntry)
-	if err != nil || !m.cache.keepKey(version, e, answer.Index) && e == nil {
+	if err != nil || !m.cache.keepKey(version, e, answer.Index) && (e == nil || e.ModifyIndex > applied) {
 		return m.Evaluate(q)
 	}
 	return answer, applied, nil

@@ -246,6 +246,9 @@ func (m *Machine) applyBatch(entries []raft.Entry, results []catalog.Result) (Ou
 		m.setEpoch(next.Config, line)
 	}
 	m.cache.begin(out.Topics, out.Restored)
+	if next.Newest < catalog.SinceShownTTLs && slices.Contains(out.Topics, catalog.Topic{Kind: catalog.TopicKeyTTLs}) {
+		m.cache.forgetKeys() // in that format, a new TTL does not touch its key
+	}
 	if err := batch.Commit(store.NoSync); err != nil {
 		return out, fmt.Errorf("apply up to entry %d: %w", next.Index, err)
 	}
