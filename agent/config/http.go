@@ -41,7 +41,7 @@ func (b *builder) httpKeys() []key {
 		{name: "disable_kv_key_validation", to: &c.AnyKeyName, shown: "DisableKVKeyValidation",
 			help: "Allow `PUT /v1/kv` to create keys with a `..` segment. Existing keys and transactions are never checked."},
 		{name: "disable_http_unprintable_char_filter", to: &c.AnyCharacter, shown: "DisableHTTPUnprintableCharFilter",
-			help: "Allow unprintable characters in all URL paths. They are always allowed in KV keys."},
+			help: "Allow control characters in all URL paths. They are always allowed in KV keys and stored names."},
 		{name: "enable_debug", to: &c.Debug, def: b.dev, shown: "EnableDebug", reloads: true,
 			help: "Serve Go's profiler at /debug/pprof/."},
 		{name: "default_query_time", to: &c.DefaultWait, def: 5 * time.Minute, flag: "default-query-time",

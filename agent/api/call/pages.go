@@ -20,6 +20,9 @@ type Pages struct {
 	moment uint64
 	first  []*catalog.DirEntry
 	next   string // the key with which the second page begins
+
+	// Show, unless it is nil, returns what the client gets of a page.
+	Show func([]*catalog.DirEntry) []*catalog.DirEntry
 }
 
 // pageRetry is the pause before a page is requested again.
@@ -54,7 +57,7 @@ func (p *Pages) Each(pause func() (resume func()), send func([]*catalog.DirEntry
 			defer close(read)
 			coming, failed = p.read(next)
 		}()
-		err := send(list)
+		err := send(p.shown(list))
 		resume := func() {}
 		if pause != nil {
 			resume = pause()
@@ -66,7 +69,14 @@ func (p *Pages) Each(pause func() (resume func()), send func([]*catalog.DirEntry
 		}
 		list, next = entriesOf(coming), coming.Next
 	}
-	return send(list)
+	return send(p.shown(list))
+}
+
+func (p *Pages) shown(list []*catalog.DirEntry) []*catalog.DirEntry {
+	if p.Show == nil {
+		return list
+	}
+	return p.Show(list)
 }
 
 // errTruncated ends a response of which the client has a part.
@@ -79,6 +89,9 @@ func (p *Pages) read(from string) (*catalog.Answer, error) {
 	ctx := p.of.ctx
 	for begun := time.Now(); ; {
 		resp := p.ask(ctx, what)
+		if resp.Code == wire.OK && resp.Answer.Filtered && !p.of.Meta.Filtered { // too late for the header
+			resp = &wire.Response{Code: wire.Denied, Err: "the token has lost a permission since the first page"}
+		}
 		if resp.Code == wire.OK {
 			// A request for the first page that arrives again, late, makes the server keep a later moment.
 			if list := entriesOf(resp.Answer); len(list) > 0 && list[0].Key == from && resp.Applied == p.moment {

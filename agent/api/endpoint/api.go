@@ -55,6 +55,8 @@ type Config struct {
 	Blocked []string
 	// AnyKeyName lets a URL create a key with the part "..".
 	AnyKeyName bool
+	// AnyCharacter lets a path have a name with control characters, although nothing stored has that name.
+	AnyCharacter bool
 	// Limits are the agent's; nil: the defaults.
 	Limits *admission.Limits
 	// DefaultWait is how long a blocking query waits that does not say, MaxWait the longest time; 0: 5 and 10 minutes.

@@ -27,7 +27,8 @@ func (q *request) pastQuery() (*catalog.PastQuery, error) {
 	case !list && q.Arg == "":
 		return nil, BadRequest("Missing key name")
 	}
-	what := &catalog.PastQuery{Scope: catalog.KeyScope{Key: q.Arg, Prefix: list}, At: at, NamesOnly: q.has("keys")}
+	what := &catalog.PastQuery{Scope: catalog.KeyScope{Key: q.Arg, Prefix: list}, At: at, NamesOnly: q.has("keys"),
+		Exact: q.has("exact")}
 	if list && q.call.Paged {
 		what.View = uuid.NewString()
 	}

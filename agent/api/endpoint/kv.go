@@ -28,7 +28,7 @@ func (q *request) conflict(names ...string) error {
 	return nil
 }
 
-func kvGet(q *request) (any, error) {
+func (q *request) kvRead() (any, error) {
 	if q.has("at") {
 		return q.kvPast()
 	}
@@ -72,7 +72,7 @@ func rawValue(e *catalog.DirEntry) Raw {
 
 func (q *request) kvList() (any, error) {
 	if q.has("since") {
-		return q.since(&catalog.KVListQuery{Prefix: q.Arg}, nil)
+		return q.since(&catalog.KVListQuery{Prefix: q.Arg, Exact: q.has("exact")}, nil)
 	}
 	v, err := q.kvEntries()
 	if list, whole := v.([]*catalog.DirEntry); whole && len(list) == 0 {
@@ -83,7 +83,7 @@ func (q *request) kvList() (any, error) {
 
 // kvEntries returns the keys with a prefix, as a list or as *call.Pages.
 func (q *request) kvEntries() (any, error) {
-	what := catalog.KVListQuery{Prefix: q.Arg}
+	what := catalog.KVListQuery{Prefix: q.Arg, Exact: q.has("exact")}
 	if q.call.Paged && q.call.MinIndex == 0 { // many may wait for the same change, and servers read it once for all of them
 		what.View = uuid.NewString()
 	}

@@ -55,6 +55,8 @@ var parameters = map[string]parameter{
 	"dns-token":            {"flag", "check the token for DNS, and say in `Stats.agent.dns_token` why it finds no service", 0},
 	"dry-run":              {"flag", "only report what would change, as `DryRun` in the body does; a purge refuses it", 0},
 	"enable":               {"true or false", "enable or disable maintenance mode", 0},
+	"escaped":              {"flag", "percent-encode `%`, and the bytes that are not UTF-8, in the names of keys", 0},
+	"exact":                {"flag", "with `recurse`: fail if the server runs an earlier release, which shows no TTLs", 0},
 	"expanded":             {"flag", "include the token's policies and roles", 0},
 	"filter":               {"expression", "only results that match the expression", 0},
 	"flags":                {"number", "an opaque number to store with the value", 0},

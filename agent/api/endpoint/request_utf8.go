@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"concord/catalog"
@@ -13,7 +14,8 @@ import (
 // anyBytesIn are the parameters that are no names. Scripts pass the output of other programs as a note.
 var anyBytesIn = words("token note reason")
 
-// checkUTF8 refuses a path or a parameter that is not UTF-8. Keys are arbitrary bytes, as in Consul.
+// checkUTF8 refuses a path or a parameter that is not UTF-8, and a path with control characters, which mostly come from
+// the line ends of Windows. Keys are arbitrary bytes, as in Consul.
 func (q *request) checkUTF8() error {
 	const advice = "is not valid UTF-8: encode names as UTF-8, such as caf%C3%A9"
 	if q.Route.Is(Keyed) {
@@ -21,6 +23,10 @@ func (q *request) checkUTF8() error {
 	}
 	if !utf8.ValidString(q.Arg) {
 		return BadRequest("The path %s", advice)
+	}
+	derived := q.Route.Is(newNames) && q.Route.subject == "" // the response does not tell whether a record has the name
+	if !q.api.cfg.AnyCharacter && !derived && strings.ContainsFunc(q.Arg, unicode.IsControl) {
+		return BadRequest("The path contains unprintable characters, and nothing has the name %q", q.Arg)
 	}
 	for name, values := range q.Params {
 		invalid := slices.ContainsFunc(values, func(v string) bool { return !utf8.ValidString(v) })
@@ -50,8 +56,8 @@ func (q *request) checkInstance(node string, s *catalog.NodeService) error {
 	return q.checkNames(node, s.ID, s.Service)
 }
 
-// runIfStored runs a request with a name that is not UTF-8. Earlier releases stored such names, so their records can
-// be read, updated and deleted. A request that would create a record, or that finds none, gets the refusal.
+// runIfStored runs a request with a name that checkUTF8 refuses. Such names can be stored, so their records can be read,
+// updated and deleted. A request that would create a record, or that finds none, gets the refusal.
 func (q *request) runIfStored(r *Route, refusal error) (any, error) {
 	if r.Is(newNames) {
 		return nil, refusal

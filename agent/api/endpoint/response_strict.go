@@ -13,9 +13,9 @@ import (
 //
 // Settings that only Concord or a later Consul knows are not listed. They appear only where somebody has written them,
 // and a client that wrote the record back without them would delete them. Of the listed fields, clients can write only
-// a token's Name, which keepName preserves.
+// a token's Name, which keepName preserves, and a key's TTL, which each write has to give anew.
 var addedFields = map[reflect.Type][]string{
-	reflect.TypeFor[catalog.DirEntry]():    {"ModifyTime"},
+	reflect.TypeFor[catalog.DirEntry]():    {"ModifyTime", "TTL"},
 	reflect.TypeFor[catalog.HealthCheck](): {"StatusSince"},
 	reflect.TypeFor[catalog.Token]():       {"LastUsedTime", "Name"}, // a login names its token
 	reflect.TypeFor[rootBody]():            {"DaysRemaining"},

@@ -16,7 +16,7 @@ import (
 // table are all endpoints of Consul's free edition (https://developer.hashicorp.com/consul/api-docs). docs/api.md and
 // /v1/openapi.json are made from this table.
 var table = []row{
-	{"GET /v1/kv/{key}?recurse&keys&separator&seperator&raw&since&at", kvGet,
+	{"GET /v1/kv/{key}?recurse&keys&separator&seperator&raw&since&at&escaped&exact", kvGet,
 		slices.Concat(reads(acl.Key), lists(acl.Key)), is(Blocking, Parkable, Keyed),
 		"Reads a key, or all keys with a prefix", nothing, either{[]*catalog.DirEntry{}, []string{}}},
 	{"PUT /v1/kv/{key}?flags&cas&acquire&release&ttl", kvPut, writes(acl.Key), changes("key", Keyed),

@@ -21,6 +21,7 @@ type txnOp struct {
 		Flags   uint64
 		Index   uint64
 		Session string
+		TTL     catalog.TTL // the key expires after this time, unless it is written again
 		place
 	}
 	Node *struct {
@@ -129,7 +130,7 @@ func (in *txnOp) op(datacenter string) *catalog.TxnOp {
 	case in.KV != nil:
 		kv := in.KV
 		return &catalog.TxnOp{Verb: kv.Verb, KV: &catalog.DirEntry{Key: kv.Key, Value: kv.Value, Flags: kv.Flags,
-			Session:   kv.Session,
+			Session: kv.Session, TTL: kv.TTL,
 			RaftIndex: catalog.RaftIndex{ModifyIndex: kv.Index}}}
 	case in.Node != nil:
 		n := in.Node.Node.Node

@@ -4,17 +4,16 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"unicode"
 
 	"concord/agent/api/endpoint"
 	"concord/agent/internal/keyname"
 )
 
-// handleOddPath serves requests with an odd path. If it has characters that cannot be typed, it is refused. If it is
-// not in its shortest form, the client is redirected to that. A write must not reach another place than its client
-// thinks. So names in writes, and those of keys, are served as they are written.
+// handleOddPath serves requests whose path is not in its shortest form: the client is redirected to that. A write must
+// not reach another place than its client thinks. So names in writes, and those of keys, are served as they are written.
 func (s *Server) handleOddPath(w http.ResponseWriter, r *http.Request) bool {
-	if isPlainPath(r.URL.Path) {
+	place := shortestPath(r.URL)
+	if place == "" {
 		return false
 	}
 	e, name := endpoint.Find(r.URL.Path)
@@ -22,14 +21,8 @@ func (s *Server) handleOddPath(w http.ResponseWriter, r *http.Request) bool {
 	if named && e.Route(http.MethodGet).Is(endpoint.Keyed) {
 		return false
 	}
-	if s.refusesCharacters(r.URL.Path) {
-		s.refuse(w, r, "The path contains unprintable characters. Only key names may contain them, "+
-			"unless disable_http_unprintable_char_filter is set in this agent's configuration", http.StatusBadRequest)
-		return true
-	}
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
-	place := shortestPath(r.URL)
-	if place == "" || named && !reads {
+	if named && !reads {
 		return false
 	}
 	if endpoint.HasParentPart(r.URL.EscapedPath()) && !reads {
@@ -62,31 +55,6 @@ func shortestPath(u *url.URL) string {
 		return place
 	}
 	return ""
-}
-
-// isPlainPath recognizes most correct paths quickly.
-func isPlainPath(path string) bool {
-	last := byte(0)
-	for i := range len(path) {
-		c := path[i]
-		if c < ' ' || c >= unicode.MaxASCII || last == '/' && (c == '/' || c == '.') {
-			return false
-		}
-		last = c
-	}
-	return true
-}
-
-// refusesCharacters tells whether a path has characters that only the name of a key may have.
-func (s *Server) refusesCharacters(path string) bool {
-	return !s.cfg.AnyCharacter && strings.ContainsFunc(path, unprintable)
-}
-
-func unprintable(c rune) bool {
-	if c < unicode.MaxASCII {
-		return c < ' '
-	}
-	return !unicode.IsPrint(c)
 }
 
 // asWritten tells whether the slashes before the endpoint's argument are slashes in the request, too. An escaped one is

@@ -33,7 +33,7 @@ func TestPaths(t *testing.T) {
 		{"PUT", "/v1/kv/gr%C3%BC%C3%9Fe%20a", 200, "true"},
 		{"PUT", "/v1/kv/a%0Ab", 200, "true"},
 		{"DELETE", "/v1/kv/a%7Fb?recurse", 200, "true"},
-		{"GET", "/v1/agent/service/a%C2%85b", 400, "unprintable characters"},
+		{"PUT", "/v1/event/fire/a%C2%85b", 400, "unprintable characters"},
 		{"GET", "/v1/acl/tokens", 401, "ACL support disabled"},
 		{"PUT", "/v1/acl/bootstrap", 401, "ACL support disabled"},
 		{"GET", "/v1/acl/token/self", 401, "ACL support disabled"},
@@ -173,7 +173,7 @@ func TestAnyCharacter(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
 		b := &fake{resp: answer([]*catalog.ServiceNode{})}
 		w := httptest.NewRecorder()
-		New(Config{AnyCharacter: allowed}, b, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest("GET",
+		New(Config{Config: endpoint.Config{AnyCharacter: allowed}}, b, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest("GET",
 			"/v1/catalog/service/%01a", nil))
 		require.Equal(t, allowed, w.Code == http.StatusOK, w.Body.String())
 	}

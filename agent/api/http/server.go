@@ -50,8 +50,6 @@ type Config struct {
 	Dashboards map[string]string
 	// MetricsProvider is what Metrics leads to. The UI knows "prometheus".
 	MetricsProvider string
-	// AnyCharacter lets paths have characters that cannot be printed.
-	AnyCharacter bool
 	// Debug serves the profiler of Go's runtime.
 	Debug bool
 	// MaxConnsPerClient bounds the connections of one client address; 0: no bound.
@@ -222,7 +220,7 @@ const uiDisabled = "The web UI is disabled. To enable it, set ui_config.enabled 
 
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 	// The redirect cleans the decoded path, which would widen the deletion of a tree.
-	widens := r.Method == http.MethodDelete && !isPlainPath(r.URL.Path)
+	widens := r.Method == http.MethodDelete && (strings.Contains(r.URL.Path, "//") || strings.Contains(r.URL.Path, "/."))
 	if e, _ := endpoint.Find(r.URL.Path + "/"); e != nil && !widens {
 		redirect(w, r, r.URL.Path+"/")
 		return

@@ -78,8 +78,8 @@ func (s *Server) locate(r *followed) error {
 		route = e.Route(http.MethodGet)
 	}
 	switch {
-	case shortestPath(r.url) != "" || !route.Is(endpoint.Keyed) && s.refusesCharacters(r.url.Path):
-		return endpoint.BadRequest("the path has invalid characters, or is not in canonical form")
+	case shortestPath(r.url) != "":
+		return endpoint.BadRequest("the path is not in canonical form")
 	case e != nil && e.Route(http.MethodGet) == nil:
 		return endpoint.BadRequest("it is not a read endpoint")
 	case !route.Is(endpoint.Blocking):

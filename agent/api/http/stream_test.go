@@ -295,7 +295,7 @@ func TestReadsThatNoStreamFollows(t *testing.T) {
 		{"GET", "a:http://x/v1/kv/a", `Cannot follow "http://x/v1/kv/a": it must be a path such as /v1/kv/a`},
 		{"GET", "/v1/agent/self", `Cannot follow "/v1/agent/self": the endpoint does not support blocking queries`},
 		{"GET", "/v1/kv%2Fa", `Cannot follow "/v1/kv%2Fa": the endpoint does not support blocking queries`},
-		{"GET", "/v1/kv//a", `Cannot follow "/v1/kv//a": the path has invalid characters, or is not in canonical form`},
+		{"GET", "/v1/kv//a", `Cannot follow "/v1/kv//a": the path is not in canonical form`},
 		{"GET", "/v1/kv/a?pretty", `Cannot follow "/v1/kv/a?pretty": the parameter pretty is not allowed in a stream`},
 		{"GET", "/v1/kv/a?index=x", `Cannot follow "/v1/kv/a?index=x": Invalid index`},
 		{"GET", "/v1/kv/a?stale&consistent",
