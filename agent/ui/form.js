@@ -18,12 +18,11 @@ import { subjectDiff } from "./values.js";
  * - `now` is the stored record, and `blank` a new one. With neither, the page shows `missing`.
  * - `fields` draws those in `known`. Without it, the record is edited as JSON, which is checked as `language`.
  * - `beside` says what the record means. `loses` says what its deletion means; without it, there is no such button.
- * - `warning` says what a save changes that the record does not show.
  * - `list` is where the user has come from, and `next` the page after a save, if that is another one.
  * @typedef {{kind: import("./save.js").Kind, now: any, blank: any, missing: any, write: boolean, list: string,
  *   next?: (result: any, record: any) => string | false, fields?: (f: Fields) => any, known?: string[],
  *   language?: string, beside?: (record: any) => any, loses?: false | (() => any[] | Promise<any[]>),
- *   actions?: (seen: any) => any, warning?: string | false}} What
+ *   actions?: (seen: any) => any}} What
  */
 
 const copy = record => parse(stringify(record));
@@ -79,7 +78,6 @@ export function form(view, what) {
       { class: "record", onsubmit: submit },
       draft.base && !same(now, draft.base) && conflict(view, kind, now),
       h("div", {}, asJSON ? json(f, what, draft) : [fields?.(f), others(f, what)]),
-      write && what.warning && h("p", { class: "soft" }, what.warning),
       buttons,
       write && scope(route.dc, kind.shared(record ?? draft.value), "Saving"),
     ),

@@ -1,8 +1,10 @@
 // Folders of keys as files, in the format of `kv export` and `kv import`.
-import { ask, keyPath, within } from "./api.js";
+import { ask, keyPath, respond, within } from "./api.js";
 import { confirm, h } from "./dom.js";
 import { parse, stringify } from "./json.js";
 import { key, mostInTransaction, transact } from "./kinds.js";
+import { anonymous } from "./rights.js";
+import { base64 } from "./values.js";
 import { count } from "./words.js";
 
 /** save has the browser save bytes as a file. @param {BlobPart} content @param {string} name */
@@ -12,10 +14,35 @@ export function save(content, name) {
   setTimeout(() => URL.revokeObjectURL(url), 1000);
 }
 
-/** exportFolder saves all keys of a folder with their values. @param {string} folder @param {string} dc */
-export async function exportFolder(folder, dc) {
-  const all = await ask("GET", within("/v1/kv/" + keyPath(folder) + "?recurse", dc));
-  const content = all.map(e => ({ key: e.Key, flags: e.Flags, value: e.Value ?? "" }));
+/** named gives a percent-encoded name the fields that it has in a file. @param {string} escaped */
+function named(escaped) {
+  try {
+    return { key: decodeURIComponent(escaped) };
+  } catch {
+    const bytes = atob(base64(escaped)).replace(/%(..)/g, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
+    return { key: escaped, key_base64: btoa(bytes) };
+  }
+}
+
+/** readsAll tells whether the rules let the user read every key in a folder. @param {string} Segment */
+async function readsAll(Segment, dc) {
+  const asked = [{ Resource: "key", Segment, Access: "read" }];
+  return (await ask("POST", within("/v1/internal/acl/authorize?read-all", dc), asked))[0].Allow;
+}
+
+/**
+ * exportFolder saves all keys of a folder with their values. If ACLs hide some, it asks first.
+ * @param {import("./route.js").Route} route of the folder
+ */
+export async function exportFolder({ name: folder, dc }) {
+  const where = { hash: location.hash, dc },
+    { body: all, headers } = await respond("GET", within("/v1/kv/" + keyPath(folder) + "?recurse&escaped&exact", dc));
+  const hides = headers.has("X-Consul-Results-Filtered-By-ACLs")
+    ? "ACLs hide some keys of this folder from your token."
+    : anonymous() && !(await readsAll(folder, dc)) && "Without a token, ACLs may hide keys of this folder.";
+  if (hides && !(await confirm("Export only a part?", [hides], "Export " + count(all.length, "key"), where))) return;
+  const entry = e => ({ ...named(e.Key), flags: e.Flags, value: e.Value ?? "", ...(e.TTL && { ttl: e.TTL }) }),
+    content = all.map(entry);
   save(stringify(content, 2), (folder.split("/").at(-2) || "keys") + ".json");
 }
 
@@ -32,7 +59,10 @@ export async function importFolder(file, route) {
     content = parse(await file.text());
   if (!Array.isArray(content) || !content.every(e => typeof e?.key === "string" && typeof e.value === "string"))
     throw new Error("This file has no keys. It must be one that was exported here or by kv export.");
-  const all = [...new Map(content.map(e => [e.key, { Key: e.key, Value: e.value, Flags: e.flags ?? 0 }])).values()],
+  const odd = content.find(e => e.key_base64);
+  if (odd) throw new Error(`The name ${odd.key} is not UTF-8. Import this file with kv import.`);
+  const entry = e => ({ Key: e.key, Value: e.value, Flags: e.flags ?? 0, ...(e.ttl && { TTL: e.ttl }) }),
+    all = [...new Map(content.map(e => [e.key, entry(e)])).values()],
     other = all.find(e => !e.Key.startsWith(folder));
   if (other) throw new Error(`The key ${other.Key} is outside ${folder}. Import the file in another folder.`);
   const stored = await ask("GET", within("/v1/kv/" + keyPath(folder) + "?recurse", dc)).catch(e =>
@@ -40,10 +70,7 @@ export async function importFolder(file, route) {
   );
   const there = new Map(stored.map(e => [e.Key, e])),
     replaced = all.filter(e => there.has(e.Key)).length;
-  const says = [
-    `This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`,
-    replaced > 0 && "A key that is overwritten loses its TTL, if it has one.",
-  ];
+  const says = [`This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`];
   if (!(await confirm("Import these keys?", says, "Import", where))) return;
   const write = async part => {
     const cas = e => ({ ...e, Verb: "cas", Index: there.get(e.Key)?.ModifyIndex ?? 0 }),
@@ -54,7 +81,7 @@ export async function importFolder(file, route) {
     let end = done;
     for (let size = 0; end < all.length && end - done < most; end++) {
       size += all[end].Value.length;
-      if (size > mostInTransaction && end > done) break;
+      if ((size > mostInTransaction || all[done].TTL || all[end].TTL) && end > done) break;
     }
     await write(all.slice(done, end)).catch(e => {
       throw new Error(`${done} of ${count(all.length, "key")} were written before this error: ${e.message}`);

@@ -135,14 +135,16 @@ export const key = {
   shared: () => false,
   content: without(),
   read: async (k, dc) => (await ask("GET", within("/v1/kv/" + keyPath(k.Key), dc)))[0],
-  async write({ Key, Value = "", Flags = 0, ...others }, stored, dc) {
+  async write({ Key, Value = "", Flags = 0, TTL = "", ...others }, stored, dc) {
     const Index = stored?.ModifyIndex ?? 0,
       ignored = Object.keys(others).find(name => !same(others[name], stored?.[name]));
-    if (ignored) throw new Error(`A save cannot write ${ignored}. It writes only Key, Value and Flags.`);
-    if (stored && Value === (stored.Value ?? "") && same(Flags, stored.Flags)) return true; // a write would end its TTL
-    // A transaction takes keys that no URL can have, but its base64 makes a large value too large.
-    if (Value.length <= mostInTransaction) return transact([{ Verb: "cas", Key, Value, Flags, Index }], dc);
-    return ask("PUT", within(`/v1/kv/${keyPath(Key)}?cas=${Index}&flags=${encode(Flags)}`, dc), bytesOf(Value));
+    if (ignored) throw new Error(`A save cannot write ${ignored}. It writes only Key, Value, Flags and TTL.`);
+    if (stored && Value === (stored.Value ?? "") && same(Flags, stored.Flags) && TTL === (stored.TTL ?? "")) return true;
+    // A transaction takes keys that no URL can have, but its base64 makes a large value too large. It takes no TTL until
+    // an upgrade is finished.
+    if (!TTL && Value.length <= mostInTransaction) return transact([{ Verb: "cas", Key, Value, Flags, Index }], dc);
+    const query = `?cas=${Index}&flags=${encode(Flags)}` + (TTL ? "&ttl=" + encode(TTL) : "");
+    return ask("PUT", within("/v1/kv/" + keyPath(Key) + query, dc), bytesOf(Value));
   },
   erase: ({ Key }, stored, dc) => transact([{ Verb: "delete-cas", Key, Index: stored.ModifyIndex }], dc),
 };

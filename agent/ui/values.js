@@ -38,8 +38,11 @@ const size = e => (e ? count(bytesOf(e.Value).length, "byte") : "no key");
 
 /** diff shows how one entry becomes another. Where there is none, the key does not exist. */
 export function diff(from, to) {
-  const flags =
-    from && to && !same(from.Flags, to.Flags) && note(`The flags change from ${from.Flags} to ${to.Flags}.`);
+  const flags = from &&
+    to && [
+      !same(from.Flags, to.Flags) && note(`The flags change from ${from.Flags} to ${to.Flags}.`),
+      from.TTL !== to.TTL && note(`The TTL changes from ${from.TTL ?? "none"} to ${to.TTL ?? "none"}.`),
+    ];
   if ((from?.Value ?? "") === (to?.Value ?? ""))
     return [flags, note(from && to ? "The values are equal." : "The value is empty.")];
   const a = textOf(from?.Value),

@@ -50,7 +50,7 @@ export const draw = view =>
 
 function folder(view) {
   const { may, route } = view,
-    { name, query, dc } = route,
+    { name, query } = route,
     found = matches(query),
     nested = query.get("nested");
   const keys = view.data.keys ?? [],
@@ -66,7 +66,7 @@ function folder(view) {
       { class: "row" },
       may("key", "write", null) && link(to("kv", name, { edit: "new" }), "New key", { class: "button main" }),
       link(to("history", "", { kind: "key", search: name }), "History", { class: "button" }),
-      keys.length > 0 && button("Export", () => attempt(view, () => exportFolder(name, dc))),
+      keys.length > 0 && button("Export", () => attempt(view, () => exportFolder(route))),
       may("key", "write", route.name) &&
         h(
           "label",
@@ -145,6 +145,7 @@ function key(view) {
       ],
       Size: count(bytesOf(entry.Value).length, "byte"),
       Flags: entry.Flags ? String(entry.Flags) : "",
+      TTL: entry.TTL,
       Changed: entry.ModifyTime && `${moment(entry.ModifyTime)} (${ago(entry.ModifyTime)})`,
       "Changed at index": String(entry.ModifyIndex),
     }),
@@ -175,14 +176,13 @@ function edit(view) {
     isNew = route.query.get("edit") === "new";
   return form(view, {
     kind: kinds.key,
-    warning: !isNew && "If this key has a TTL, saving a change removes it, and the key no longer expires.",
     now: kinds.key.content(data.entry?.[0]),
     blank: isNew && { Key: route.name, Flags: 0, Value: "" },
     missing: empty("There is no such key."),
     write: true,
     list: isNew ? to("kv", route.name) : keyAt(route.name),
     next: (_, saved) => isNew && to("kv", saved.Key),
-    known: ["Key", "Value", "Flags", "LockIndex", "Session"],
+    known: ["Key", "Value", "Flags", "TTL", "LockIndex", "Session"],
     fields,
   });
 }
@@ -203,6 +203,10 @@ function fields(f) {
           editor(f.view, { name: "value", label: "Value", value, language, onchange }),
           select(f, "Validate as", names, language, l => (ui.language = l)),
         ],
+    input(f, "TTL", entry, "TTL", {
+      hint: "Such as 30s. The key is deleted unless it is written again within this time. Empty: it stays.",
+      set: text => (text ? (entry.TTL = text) : delete entry.TTL),
+    }),
   ];
 }
 

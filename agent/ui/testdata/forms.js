@@ -317,26 +317,47 @@ const steps = {
     assert.deepEqual(await stored(), before);
   },
 
-  async "a key loses its TTL only by a change, and after a warning"() {
+  async "a key keeps its TTL in a save, an export and an import"() {
+    const ttls = async () => (await api("GET", "/v1/kv/lease/?recurse")).map(e => [e.Key, e.Flags, e.TTL]);
     await api("PUT", "/v1/kv/lease/a?ttl=1h", "1");
-    await open("dc1/kv/lease/a?edit=yes", "If this key has a TTL, saving a change removes it");
-    const writes = [], // no read shows a TTL, and each write ends it
-      note = r => r.method() === "PUT" && writes.push(r.url());
-    page.on("request", note);
+    await api("PUT", "/v1/kv/lease/b%25", "1");
+    await open("dc1/kv/lease/a", "1h0m0s");
+    await open("dc1/kv/lease/a?edit=yes");
+    await label("Value").fill("2");
     await save();
-    page.off("request", note);
-    assert.deepEqual(writes, []);
+    assert.equal(await value("lease/a"), "2");
+    const before = await ttls();
+    assert.equal(before[0][2], "1h0m0s");
     await open("dc1/kv/lease/");
-    const buffer = Buffer.from('[{"key": "lease/a", "value": ""}]');
-    await label("Import keys from a file").setInputFiles({ name: "a.json", mimeType: "application/json", buffer });
-    await agree(/loses its TTL/, "Cancel");
+    const download = page.waitForEvent("download");
+    await click("Export");
+    const exported = await (await download).path();
+    await api("PUT", "/v1/kv/lease/a", "stays");
+    await api("DELETE", "/v1/kv/lease/b%25");
+    await page.getByRole("link", { name: "b%" }).waitFor({ state: "detached" });
+    await label("Import keys from a file").setInputFiles(exported);
+    await agree(/1 of them exist/, "Import");
+    await page.getByRole("link", { name: "b%" }).waitFor();
+    assert.deepEqual(await ttls(), before);
+  },
+
+  async "an export asks first if ACLs hide keys"() {
+    await api("PUT", "/v1/kv/half/open", "1");
+    await api("PUT", "/v1/kv/half/secret", "2");
+    await loginAs(await secretWith("half", 'key "half/open" { policy = "read" }'));
+    await open("dc1/kv/half/");
+    const download = page.waitForEvent("download");
+    await click("Export");
+    await agree(/ACLs hide some keys/, "Export 1 key");
+    await download;
+    await loginAs(token);
   },
 
   async "a key as JSON is refused if a save would ignore a part of it"() {
     await api("PUT", "/v1/kv/typed", "kept");
     await open("dc1/kv/typed?edit=yes");
     await click("Edit as JSON");
-    for (const [name, v] of Object.entries({ value: "bmV3", TTL: "5s", Session: "mine", LockIndex: 7 })) {
+    for (const [name, v] of Object.entries({ value: "bmV3", ttl: "5s", Session: "mine", LockIndex: 7 })) {
       await label("Record, as JSON").fill(JSON.stringify({ Key: "typed", [name]: v }));
       assert.match(await trySave(), new RegExp("cannot write " + name));
     }
