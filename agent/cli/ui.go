@@ -13,7 +13,10 @@ type UI interface {
 }
 
 // Streams is a UI of a standard output and a standard error.
-type Streams struct{ Out, Err io.Writer }
+type Streams struct {
+	Out, Err io.Writer
+	Terminal bool // Out is one
+}
 
 func (s Streams) Output(text string) { fmt.Fprintln(s.Out, text) }
 func (s Streams) Warn(text string)   { fmt.Fprintln(s.Err, text) }

@@ -32,8 +32,11 @@ type Client struct {
 	seen           *seen           // shared with the copies
 }
 
-// seen is what the responses so far have said about ACLs.
-type seen struct{ acls, readAll, filtered atomic.Bool }
+// seen is what the responses so far have said about ACLs and the names of keys.
+type seen struct{ acls, readAll, filtered, escaped atomic.Bool }
+
+// Escaped tells whether the agent has heeded ?escaped. Consul and earlier releases ignore it.
+func (c *Client) Escaped() bool { return c.seen.escaped.Load() }
 
 // HasACLs tells whether a response came from an agent with ACLs. One of Consul says so only if they deny
 // by default.
@@ -55,6 +58,9 @@ func (s *seen) note(h http.Header) {
 	}
 	if h.Get("X-Consul-Results-Filtered-By-ACLs") == "true" {
 		s.filtered.Store(true)
+	}
+	if h.Get("X-Concord-Escaped") == "true" {
+		s.escaped.Store(true)
 	}
 }
 

@@ -44,8 +44,12 @@ type wholePolicy struct {
 }
 
 func (o *output) policy(c *call, p *shownPolicy) error {
-	return o.print(c, wholePolicy{*p, p.Rules}, lines("", 14, "ID", p.ID, "Name", p.Name, "Description", p.Description,
-		"Datacenters", strings.Join(p.Datacenters, ", "))+o.indexes("", 14, p.RaftIndex)+"Rules:\n"+p.Rules)
+	if o.format == "json" {
+		return o.print(c, wholePolicy{*p, p.Rules}, "")
+	}
+	c.value(lines("", 14, "ID", p.ID, "Name", p.Name, "Description", p.Description,
+		"Datacenters", strings.Join(p.Datacenters, ", ")) + o.indexes("", 14, p.RaftIndex) + "Rules:\n" + p.Rules)
+	return nil
 }
 
 func (o *output) policyRow(p *shownPolicy) string {

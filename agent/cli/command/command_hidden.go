@@ -17,14 +17,22 @@ type scope struct {
 }
 
 // warnOfHidden says that ACLs may have left records out of what a command has listed. A list does not fail for lack of
-// a permission, so a backup could be empty without anybody noticing.
+// a permission.
 func (c *call) warnOfHidden(records string, scopes ...scope) {
+	if text := c.hidden(records, scopes...); text != "" {
+		c.ui.Warn(text)
+	}
+}
+
+// hidden says why a list may lack records; empty: it is whole.
+func (c *call) hidden(records string, scopes ...scope) string {
 	switch {
 	case c.api.Filtered():
-		c.ui.Warn("ACLs hide some " + records + ": the token may not read them.")
+		return "ACLs hide some " + records + ": the token may not read them."
 	case c.api.HasACLs() && c.mayBeAnonymous() && !c.readsAll(scopes) && c.anonymous():
-		c.ui.Warn("Without a token, ACLs may hide " + records + ". Log in first: set CONSUL_HTTP_TOKEN or -token.")
+		return "Without a token, ACLs may hide " + records + ". Log in first: set CONSUL_HTTP_TOKEN or -token."
 	}
+	return ""
 }
 
 // readsAll asks the agent about the token's rules. Without a clear answer, it assumes that something is hidden.

@@ -17,7 +17,21 @@ func (s screen) Output(text string) { s.UI.Output(escape.Controls(text, "\n\t"))
 func (s screen) Warn(text string)   { s.UI.Warn(escape.Controls(text, "\n\t")) }
 func (s screen) Error(text string)  { s.UI.Error(escape.Controls(text, "\n\t")) }
 
-// raw prints a text as it is, because the user asked for exactly that.
+// value prints data that the user has asked for. A pipe or a file gets it exactly.
+func (c *call) value(text string) {
+	if s, _ := c.ui.(screen); s.terminal() {
+		s.Output(text)
+	} else {
+		c.raw(text)
+	}
+}
+
+func (s screen) terminal() bool {
+	streams, _ := s.UI.(cli.Streams)
+	return streams.Terminal
+}
+
+// raw prints a text as it is, also to a terminal.
 func (c *call) raw(text string) {
 	ui := c.ui
 	if s, ok := ui.(screen); ok {

@@ -1,14 +1,16 @@
 package command
 
 import (
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/agent/cli"
 )
 
-// Names and texts of others reach the terminal as text: they neither control it nor forge lines. Only the value of a
-// single key is printed as it is.
+// Names and texts of others reach the terminal as text: they neither control it nor forge lines.
 func TestNamesDoNotControlTheTerminal(t *testing.T) {
 	t.Parallel()
 	const name, shown = `\u001b[2J\nweb\u009b\u202e`, `\x1b[2J\nweb\u009b\u202e`
@@ -35,10 +37,20 @@ func TestNamesDoNotControlTheTerminal(t *testing.T) {
 			require.NotContains(t, out, "\x1b")
 		})
 	}
-	a := &agent{answers: map[string]string{"GET /v1/kv/a": `[{"Key":"a","Value":"G1syShs="}]`}}
-	_, out, _ := run(t, a, "", "kv", "get", "a")
-	require.Equal(t, "\x1b[2J\x1b\n", out)
-	a = &agent{answers: map[string]string{"GET /v1/kv/a": `[{"Key":"a","Value":"G1syShsKYg=="}]`}}
-	_, out, _ = run(t, a, "", "kv", "get", "-recurse", "a")
-	require.Equal(t, `a:\x1b[2J\x1b`+"\nb\n", out, "values keep their lines, as scripts expect")
+}
+
+func TestOnlyATerminalGetsValuesEscaped(t *testing.T) {
+	t.Parallel()
+	const name = "山田\u3000太郎\u200d"
+	server := httptest.NewServer(&agent{answers: map[string]string{
+		"GET /v1/kv/a": `[{"Key":"` + name + `","Value":"G1syShsNCv8="}]`}})
+	defer server.Close()
+	for terminal, value := range map[bool]string{false: "\x1b[2J\x1b\r\n\xff\n", true: `\x1b[2J\x1b\r` + "\n" + `\xff` + "\n"} {
+		for flag, before := range map[string]string{"-recurse=false": "", "-recurse": name + ":", "-detailed": "Value            "} {
+			var out strings.Builder
+			get := Commands(cli.Streams{Out: &out, Err: t.Output(), Terminal: terminal})["kv get"]
+			require.Zero(t, get.Run([]string{"-http-addr", server.URL, flag, "a"}))
+			require.True(t, strings.HasSuffix(out.String(), before+value), "%s: %q", flag, out.String())
+		}
+	}
 }

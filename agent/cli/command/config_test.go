@@ -74,7 +74,7 @@ func TestFilesOfVerbs(t *testing.T) {
 	const policies, intentions = "/v1/acl/policy", "/v1/connect/intentions"
 	for _, c := range []struct{ verb, text, want string }{
 		{"kv import @", "\ufeff[{\"key\": \"a\", \"flags\": 0, \"value\": \"YQ==\"}, // one\n]", "Imported: a\n"},
-		{"kv import @", "", "Cannot unmarshal data: FILE: unexpected end of JSON input\n"},
+		{"kv import @", "", "Cannot unmarshal data: FILE: it is empty, as a failed export leaves it. An export without keys has []\n"},
 		{"intention create -file ", "{\"SourceName\": \"a\", \"DestinationName\": \"b\",}", "Created: a => b ()\n"},
 		{"intention create -file ", "{}\x00", "Error: FILE: line 1: this is not text in UTF-8: save the file as UTF-8\n"},
 		{"intention create -file ", "null", "Error: FILE: an intention needs a SourceName and a DestinationName\n"},

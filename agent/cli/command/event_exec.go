@@ -201,7 +201,7 @@ func (x *execution) show(ctx context.Context, key string) error {
 		x.say(fmt.Sprintf("==> %s: still running", node))
 	case strings.HasPrefix(what, "out/"):
 		for _, text := range strings.Split(string(value), "\n") {
-			x.c.raw(fmt.Sprintf("    %s: %s", line(node), text))
+			x.c.value(fmt.Sprintf("    %s: %s", line(node), text))
 		}
 	case what == "exit":
 		x.exited++

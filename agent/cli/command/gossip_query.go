@@ -84,7 +84,7 @@ func (c *call) queryText(a *ipc.Client, q ipc.Query) error {
 			return
 		}
 		responses++
-		c.ui.Output(fmt.Sprintf("Response from '%s': %s", r.From, strings.TrimSuffix(string(r.Payload), "\n")))
+		c.value(fmt.Sprintf("Response from '%s': %s", line(r.From), strings.TrimSuffix(string(r.Payload), "\n")))
 	})
 	if err != nil {
 		return err

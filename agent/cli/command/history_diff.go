@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/rogpeppe/go-internal/diff"
@@ -90,6 +91,9 @@ func keyText(subject json.RawMessage) string {
 	}
 	if e.Flags != 0 {
 		text = fmt.Sprintf("(flags %d)\n%s", e.Flags, text)
+	}
+	if e.TTL != 0 {
+		text = fmt.Sprintf("(TTL %v)\n%s", time.Duration(e.TTL), text)
 	}
 	if e.Session != "" {
 		text = fmt.Sprintf("(locked by session %s)\n%s", e.Session, text)

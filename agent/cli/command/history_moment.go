@@ -90,10 +90,11 @@ func localTime(t time.Time) string { return t.Local().Format(time.DateTime) }
 const atUsage = "Read the keys as they were at this moment, from the history: " + momentForms
 
 // readAt makes a query read a key, or a list of keys, at a moment if one is given. It asks the agent first, because one
-// without a history would ignore the moment, and present keys would pass for past ones.
-func (c *call) readAt(at moment, name string, list bool, query url.Values) error {
+// without a history would ignore the moment, and present keys would pass for past ones. It returns what the history
+// lacks.
+func (c *call) readAt(at moment, name string, list bool, query url.Values) (gaps []string, err error) {
 	if !at.given {
-		return nil
+		return nil, nil
 	}
 	at.addTo(query, "at")
 	probe := url.Values{"at": query["at"]}
@@ -107,17 +108,18 @@ func (c *call) readAt(at moment, name string, list bool, query url.Values) error
 	}
 	switch {
 	case err != nil:
-		return c.historyFailure(err)
+		return nil, c.historyFailure(err)
 	case status != http.StatusOK && status != http.StatusNotFound:
-		return c.historyFailure(&client.StatusError{Code: status, Body: string(body)})
+		return nil, c.historyFailure(&client.StatusError{Code: status, Body: string(body)})
 	case h.Get("X-Concord-At") == "":
-		return errors.New("This agent has no history, so it would return the present values: ask an agent of Concord")
+		return nil, errors.New("This agent has no history, so it would return the present values: ask an agent of Concord")
 	}
 	if n := headerNumber(h, "X-Concord-Purged"); n > 0 {
-		c.ui.Warn(fmt.Sprintf("The values of %s are left out: they were purged from the history.", counted(n, "key")))
+		gaps = append(gaps, fmt.Sprintf("The values of %s are left out: they were purged from the history.",
+			counted(n, "key")))
 	}
 	for _, prefix := range h.Values("X-Concord-Excluded") {
-		c.ui.Warn(fmt.Sprintf("Keys with the prefix %s are left out: the history does not record them.", line(prefix)))
+		gaps = append(gaps, "Keys with the prefix "+line(prefix)+" are left out: the history does not record them.")
 	}
-	return nil
+	return gaps, nil
 }

@@ -18,6 +18,7 @@ import (
 	"concord/agent/cli/client"
 	"concord/agent/internal/keyname"
 	"concord/catalog/acl"
+	"concord/internal/text/escape"
 	"concord/internal/text/usertext"
 )
 
@@ -32,7 +33,8 @@ var kvVerbs = []verb{
 		about:   "Deletes a key, or with -recurse all keys with a prefix. That prints the command that undoes it.",
 		example: "kv delete -recurse config/", setup: kvDelete},
 	{name: "kv export", usage: "[options] [PREFIX]", synopsis: "Exports data as JSON",
-		about:   "Prints all keys below a prefix as JSON, for kv import. With -snapshot it takes them from a backup.",
+		about: "Prints all keys below a prefix as JSON, for kv import. It fails if ACLs hide some of them. With " +
+			"-snapshot it takes them from a backup.",
 		example: "kv export config/ >config.json", setup: kvExport},
 	{name: "kv import", usage: "[options] [DATA]", synopsis: "Imports data from JSON",
 		about: "Imports the JSON of kv export from DATA, from a file with @FILE, or from standard input with - or without " +
@@ -44,10 +46,18 @@ type pair struct {
 	Key                                        string
 	CreateIndex, ModifyIndex, LockIndex, Flags uint64
 	Value                                      []byte
-	Session                                    string
+	Session, TTL                               string
 }
 
 func kvPath(key string) string { return "/v1/kv/" + key }
+
+// listedName returns a key's name in the response to a read with ?escaped.
+func (c *call) listedName(name string) string {
+	if exact, err := url.PathUnescape(name); err == nil && c.api.Escaped() {
+		return exact
+	}
+	return name
+}
 
 func notFound(err error) bool {
 	var s *client.StatusError
@@ -97,7 +107,7 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 	keys := fs.Bool("keys", false, "List only the names of keys with the prefix.")
 	separator := fs.String("separator", "/",
 		"With -keys: cut each name after the first separator that follows the prefix.")
-	detailed := fs.Bool("detailed", false, "Also show indexes, flags and the session.")
+	detailed := fs.Bool("detailed", false, "Also show indexes, flags, the session and the TTL.")
 	encode := fs.Bool("base64", false, "Print values in base64.")
 	consistent := fs.Bool("consistent", false,
 		"Use the consistency mode consistent: the leader first confirms its leadership.")
@@ -118,8 +128,15 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 		if *consistent {
 			query.Set("consistent", "")
 		}
-		if err := c.readAt(at, key, *keys || *recurse, query); err != nil {
+		gaps, err := c.readAt(at, key, *keys || *recurse, query)
+		if err != nil {
 			return err
+		}
+		for _, gap := range gaps {
+			c.ui.Warn(gap)
+		}
+		if *keys || *recurse || *detailed {
+			query.Set("escaped", "")
 		}
 		if *keys && *recurse {
 			*separator = "" // all of them, and no folders
@@ -131,7 +148,7 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 			query.Set("recurse", "")
 		}
 		var found []pair
-		_, err := c.getKeys(key, query, &found)
+		_, err = c.getKeys(key, query, &found)
 		if notFound(err) && !*recurse {
 			return fmt.Errorf("Error! No key exists at: %s", key)
 		}
@@ -139,7 +156,7 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 			return fmt.Errorf("Error querying Consul agent: %w", err)
 		}
 		if *recurse {
-			c.warnOfHiddenKeys(key)
+			c.warnOfHidden("keys", keysBelow(key))
 		}
 		for i := range found {
 			c.printPair(&found[i], *detailed, *encode, *recurse)
@@ -148,10 +165,8 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 	}
 }
 
-// warnOfHiddenKeys is about a prefix without its leading slash, which getKeys leaves out as a rule.
-func (c *call) warnOfHiddenKeys(prefix string) {
-	c.warnOfHidden("keys", scope{acl.Key, strings.TrimPrefix(prefix, "/")})
-}
+// keysBelow is about a prefix without its leading slash, which getKeys leaves out as a rule.
+func keysBelow(prefix string) scope { return scope{acl.Key, strings.TrimPrefix(prefix, "/")} }
 
 func (c *call) kvKeys(prefix, separator string, query url.Values) error {
 	query.Set("keys", "")
@@ -160,36 +175,38 @@ func (c *call) kvKeys(prefix, separator string, query url.Values) error {
 	if _, err := c.getKeys(prefix, query, &names); err != nil && !notFound(err) {
 		return fmt.Errorf("Error querying Consul agent: %w", err)
 	}
-	c.warnOfHiddenKeys(prefix)
+	c.warnOfHidden("keys", keysBelow(prefix))
 	for _, n := range names {
-		c.ui.Output(line(n))
+		c.value(escape.Name(c.listedName(n)))
 	}
 	return nil
 }
 
 func (c *call) printPair(p *pair, detailed, encode, withKey bool) {
-	value := string(p.Value)
+	name, value := escape.Name(c.listedName(p.Key)), string(p.Value)
 	if encode {
 		value = base64.StdEncoding.EncodeToString(p.Value)
 	}
 	switch {
 	case detailed:
-		session := p.Session
+		session := line(p.Session)
 		if session == "" {
 			session = "-"
 		}
 		u := func(v uint64) string { return strconv.FormatUint(v, 10) }
-		for _, row := range [][2]string{{"CreateIndex", u(p.CreateIndex)}, {"Flags", u(p.Flags)}, {"Key", line(p.Key)}, {"LockIndex", u(p.LockIndex)},
-			{"ModifyIndex", u(p.ModifyIndex)}, {"Session", session}, {"Value", value}} {
-			c.ui.Output(fmt.Sprintf("%-17s%s", row[0], row[1]))
+		for _, row := range [][2]string{{"CreateIndex", u(p.CreateIndex)}, {"Flags", u(p.Flags)}, {"Key", name}, {"LockIndex", u(p.LockIndex)},
+			{"ModifyIndex", u(p.ModifyIndex)}, {"Session", session}, {"TTL", line(p.TTL)}, {"Value", value}} {
+			if row != [2]string{"TTL", ""} {
+				c.value(fmt.Sprintf("%-17s%s", row[0], row[1]))
+			}
 		}
 		if withKey {
 			c.ui.Output("")
 		}
 	case withKey:
-		c.ui.Output(line(p.Key) + ":" + value)
+		c.value(name + ":" + value)
 	default:
-		c.raw(value)
+		c.value(value)
 	}
 }
 
@@ -217,6 +234,7 @@ func kvPut(fs *flag.FlagSet) func(*call) error {
 		"Check-and-set: write only if the key's ModifyIndex equals -modify-index. With 0, the key must not exist.")
 	modifyIndex := fs.Uint64("modify-index", 0, "With -cas: the expected ModifyIndex.")
 	flags := fs.Uint64("flags", 0, "Opaque number to store with the value.")
+	ttl := fs.Duration("ttl", 0, "Delete the key unless it is written again within this time. Without it, the key stays.")
 	encoded := fs.Bool("base64", false, "DATA is in base64.")
 	acquire := fs.Bool("acquire", false, "Acquire the lock on the key for -session, and write only if that succeeds.")
 	release := fs.Bool("release", false, "Write, and release the lock that -session holds.")
@@ -241,6 +259,11 @@ func kvPut(fs *flag.FlagSet) func(*call) error {
 		query := url.Values{}
 		if *flags != 0 {
 			query.Set("flags", strconv.FormatUint(*flags, 10))
+		}
+		if *ttl != 0 {
+			if query.Set("ttl", ttl.String()); c.isConsul() {
+				return errors.New("Error! Keys never expire in Consul: leave out -ttl")
+			}
 		}
 		if *cas {
 			query.Set("cas", strconv.FormatUint(*modifyIndex, 10))
@@ -268,7 +291,7 @@ func kvPut(fs *flag.FlagSet) func(*call) error {
 			}
 			return fmt.Errorf("Error! Did not write to %s: CAS failed", key)
 		}
-		c.ui.Output("Success! Data written to: " + key)
+		c.ui.Output("Success! Data written to: " + line(key))
 		return nil
 	}
 }
@@ -292,9 +315,9 @@ func (c *call) valueToPut(encoded bool) ([]byte, error) {
 func (c *call) lockChanged(key string, acquire, done bool) error {
 	switch {
 	case acquire && done:
-		c.ui.Output("Success! Lock acquired on: " + key)
+		c.ui.Output("Success! Lock acquired on: " + line(key))
 	case done:
-		c.ui.Output("Success! Lock released on: " + key)
+		c.ui.Output("Success! Lock released on: " + line(key))
 	case acquire:
 		return errors.New("Error! Did not acquire lock")
 	default:
@@ -345,7 +368,7 @@ func kvDelete(fs *flag.FlagSet) func(*call) error {
 		if string(bytes.TrimSpace(out)) != "true" {
 			return fmt.Errorf("Error! Did not delete key %s: CAS failed", key)
 		}
-		c.ui.Output("Success! Deleted key: " + key)
+		c.ui.Output("Success! Deleted key: " + line(key))
 		return nil
 	}
 }
@@ -355,8 +378,9 @@ type exported struct {
 	Key   string `json:"key"`
 	Flags uint64 `json:"flags"`
 	Value string `json:"value"`
-	// ExactKey replaces a Key that is not UTF-8, which JSON cannot hold.
+	// ExactKey is a name that is not UTF-8, which JSON cannot hold. Key then has it percent-encoded, for Consul.
 	ExactKey []byte `json:"key_base64,omitempty"`
+	TTL      string `json:"ttl,omitempty"`
 	// Consul Enterprise writes these. The agent decides about them.
 	Namespace string `json:"namespace,omitempty"`
 	Partition string `json:"partition,omitempty"`

@@ -7,16 +7,21 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"strings"
+	"time"
 	"unicode/utf8"
 
+	"concord/agent/internal/keyname"
 	"concord/agent/node/archive"
 )
 
 func kvExport(fs *flag.FlagSet) func(*call) error {
 	file := fs.String("snapshot", "", "Read the keys from this snapshot file of Concord or Consul, without an agent.")
+	incomplete := fs.Bool("incomplete", false,
+		"Export what can be read, although ACLs hide keys, the history lacks some, or the agent shows no TTLs.")
 	var at moment
 	fs.Var(&at, "at", atUsage)
 	return func(c *call) error {
@@ -32,7 +37,7 @@ func kvExport(fs *flag.FlagSet) func(*call) error {
 			}
 		})
 		if !offline {
-			return c.exportLive(prefix, at)
+			return c.exportLive(prefix, at, *incomplete)
 		}
 		if at.given {
 			return badUsage("Cannot specify both -at and -snapshot: a snapshot has no history")
@@ -44,29 +49,52 @@ func kvExport(fs *flag.FlagSet) func(*call) error {
 	}
 }
 
-func (c *call) exportLive(prefix string, at moment) error {
-	all := url.Values{"recurse": {""}}
-	if err := c.readAt(at, prefix, true, all); err != nil {
+func (c *call) exportLive(prefix string, at moment, incomplete bool) error {
+	all := url.Values{"recurse": {""}, "escaped": {""}}
+	if !incomplete {
+		all.Set("exact", "")
+	}
+	gaps, err := c.readAt(at, prefix, true, all)
+	if err != nil {
 		return err
 	}
 	p := c.progress("Reading the keys")
 	defer p.end()
 	body, err := c.followKeys(prefix, all)
-	if err == nil || notFound(err) {
-		c.warnOfHiddenKeys(prefix)
+	switch {
+	case err == nil:
+		defer body.Close()
+		if !c.api.Escaped() && !c.isConsul() {
+			gaps = append(gaps, "The agent runs an earlier release, which shows no TTLs. Upgrade it, or export from a "+
+				"snapshot with -snapshot.")
+		}
+	case strings.Contains(err.Error(), "runs an earlier release"): // the API has only this text for it
+		return fmt.Errorf("Error! Nothing was exported: %w\nTo export without TTLs, add -incomplete.", err)
+	case !notFound(err):
+		return fmt.Errorf("Error querying Consul agent: %w", err)
+	}
+	if text := c.hidden("keys", keysBelow(prefix)); text != "" {
+		gaps = append(gaps, text)
+	}
+	if text := strings.Join(gaps, "\n"); text != "" && !incomplete {
+		return fmt.Errorf("Error! Nothing was exported. %s\nTo export the rest, add -incomplete.", text)
+	} else if text != "" {
+		c.ui.Warn(text)
 	}
 	if notFound(err) {
 		c.ui.Output("[]")
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("Error querying Consul agent: %w", err)
-	}
-	defer body.Close()
-	if err := c.exportKeys(json.NewDecoder(io.TeeReader(body, p))); err != nil {
+	if err := c.exportKeys(json.NewDecoder(io.TeeReader(body, p)), incomplete); err != nil {
 		return fmt.Errorf("Error exporting KV data: the output is not complete: %w", err)
 	}
 	return nil
+}
+
+// isConsul tells whether the agent is one of Consul, whose keys have no TTLs. The route needs no permission.
+func (c *call) isConsul() bool {
+	_, err := c.api.Do(http.MethodGet, "/v1/agent/ready", nil, nil)
+	return notFound(err)
 }
 
 // followKeys does the same as getKeys with all keys below a prefix, of which there may be many.
@@ -79,20 +107,25 @@ func (c *call) followKeys(prefix string, all url.Values) (io.ReadCloser, error) 
 }
 
 // exportKeys prints a list of keys while it reads it.
-func (c *call) exportKeys(list *json.Decoder) error {
+func (c *call) exportKeys(list *json.Decoder, incomplete bool) error {
 	if _, err := list.Token(); err != nil {
 		return err
 	}
 	out := export{c: c}
 	for list.More() {
 		var found struct { // a pair whose value stays in base64
-			Key, Value string
-			Flags      uint64
+			Key, Value, TTL string
+			Flags           uint64
 		}
 		if err := list.Decode(&found); err != nil {
 			return err
 		}
-		if err := out.add(exported{Key: found.Key, Flags: found.Flags, Value: found.Value}); err != nil {
+		if !c.api.Escaped() && !incomplete && strings.ContainsRune(found.Key, utf8.RuneError) {
+			return fmt.Errorf("the agent may have replaced bytes that are not UTF-8 in the name %q. Export from a "+
+				"snapshot with -snapshot, or add -incomplete", found.Key)
+		}
+		e := exported{Key: c.listedName(found.Key), Flags: found.Flags, Value: found.Value, TTL: found.TTL}
+		if err := out.add(e); err != nil {
 			return err
 		}
 	}
@@ -132,7 +165,7 @@ const exportAtOnce = 64 << 10
 
 func (x *export) add(e exported) error {
 	if !utf8.ValidString(e.Key) {
-		e.ExactKey = []byte(e.Key)
+		e.ExactKey, e.Key = []byte(e.Key), keyname.Escape(e.Key)
 	}
 	p, err := json.MarshalIndent(e, "\t", "\t")
 	if err != nil {
@@ -176,7 +209,11 @@ func (x *export) addSnapshot(path, prefix string) error {
 		case err != nil:
 			return fmt.Errorf("key %q: %w", e.Key, err)
 		}
-		return x.add(exported{Key: e.Key, Flags: e.Flags, Value: base64.StdEncoding.EncodeToString(e.Value)})
+		key := exported{Key: e.Key, Flags: e.Flags, Value: base64.StdEncoding.EncodeToString(e.Value)}
+		if e.TTL != 0 {
+			key.TTL = time.Duration(e.TTL).String()
+		}
+		return x.add(key)
 	})
 	if err != nil {
 		return fmt.Errorf("Error reading snapshot: the output is not complete: %w", err)

@@ -127,3 +127,28 @@ func TestDecodeLosesNoBytes(t *testing.T) {
 	}
 	require.Positive(t, entries)
 }
+
+// Neither Consul nor an earlier release shows TTLs or every byte of a name. Consul has no TTLs.
+func TestExportAtOtherAgentsIsExactOrFails(t *testing.T) {
+	t.Parallel()
+	const plain, replaced = `[{"Key":"a"}]`, `[{"Key":"r\ufffdsum\ufffd"}]`
+	for want, answers := range map[string]map[string]string{
+		"shows no TTLs":        {"GET /v1/kv/": plain, "GET /v1/agent/ready": "true"},
+		"export without TTLs":  {"GET /v1/kv/": "500!the server s1 runs an earlier release that does not support this request"},
+		"bytes that are not U": {"GET /v1/kv/": replaced},
+	} {
+		code, out, errs := run(t, &agent{answers: answers}, "", "kv", "export")
+		require.Equal(t, []any{1, ""}, []any{code, out})
+		require.Contains(t, errs, want)
+		require.Contains(t, errs, "add -incomplete")
+	}
+	earlier := &agent{answers: map[string]string{"GET /v1/kv/": replaced, "GET /v1/agent/ready": "true"}}
+	code, out, errs := run(t, earlier, "", "kv", "export", "-incomplete")
+	require.Zero(t, code, errs)
+	require.True(t, json.Valid([]byte(out)))
+
+	consul := &agent{}
+	code, _, errs = run(t, consul, `[{"key": "a", "value": "", "ttl": "1m"}]`, "kv", "import", "-")
+	require.Equal(t, []any{1, []string{"GET /v1/agent/ready"}}, []any{code, consul.asked})
+	require.Contains(t, errs, "keys never expire in Consul")
+}

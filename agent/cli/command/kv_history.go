@@ -27,6 +27,7 @@ type keyVersion struct {
 	Deleted                         bool   `json:",omitempty"`
 	Flags                           uint64
 	Value                           []byte
+	TTL                             catalog.TTL `json:",omitempty"`
 	// Omitted says why the value is missing.
 	Omitted string `json:",omitempty"`
 }
@@ -145,7 +146,7 @@ func withValue(all []keyVersion, old catalog.OldValue, restore *catalog.HistoryR
 		all = append(all, keyVersion{Index: e.ModifyIndex, Time: e.ModifyTime})
 	}
 	v := &all[len(all)-1]
-	v.Flags, v.Value, v.Omitted = e.Flags, e.Value, old.Omitted
+	v.Flags, v.Value, v.TTL, v.Omitted = e.Flags, e.Value, e.TTL, old.Omitted
 	return all, nil
 }
 
@@ -165,6 +166,9 @@ func (c *call) printVersions(all []keyVersion, whole bool) {
 		head = append(head, changeOf(&catalog.HistoryRecord{Op: op, Cause: v.Cause}, "key"))
 		if v.Flags != 0 {
 			head = append(head, fmt.Sprint("flags ", v.Flags))
+		}
+		if v.TTL != 0 {
+			head = append(head, fmt.Sprint("TTL ", time.Duration(v.TTL)))
 		}
 		if author := by.author(c.api, v.Accessor, v.Agent, v.Address); author != "" {
 			head = append(head, author)

@@ -15,10 +15,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"golang.org/x/term"
 
+	"concord/catalog"
 	"concord/catalog/entry/entrytext"
 	"concord/internal/text/usertext"
 )
@@ -28,6 +30,7 @@ type importEntry struct {
 	key   string
 	value []byte // nil: the entry has none
 	flags uint64
+	ttl   string     // empty: the key does not expire
 	place url.Values // the namespace and the partition
 
 	unknown []string // the names of the fields that are ignored
@@ -106,6 +109,9 @@ func (c *call) importData() ([]byte, error) {
 // readImport reads and checks a whole file.
 func readImport(data []byte, prefix string) ([]importEntry, error) {
 	text, err := usertext.Decode(data)
+	if err == nil && len(bytes.TrimSpace(text)) == 0 {
+		err = errors.New("it is empty, as a failed export leaves it. An export without keys has []")
+	}
 	var list []json.RawMessage
 	if err == nil {
 		err = entrytext.Unmarshal(string(text), &list)
@@ -192,6 +198,11 @@ func (e *importEntry) read(text []byte) error {
 			e.place.Set(name, v)
 		}
 	}
+	if e.ttl = given.TTL; e.ttl != "" {
+		if ttl, err := time.ParseDuration(e.ttl); err != nil || ttl < catalog.MinKeyTTL || ttl > catalog.MaxKeyTTL {
+			return fmt.Errorf(`found %q in "ttl": write a duration from %v to %v`, e.ttl, catalog.MinKeyTTL, catalog.MaxKeyTTL)
+		}
+	}
 	if given.Value == nil {
 		return nil
 	}
@@ -205,9 +216,13 @@ func (e *importEntry) read(text []byte) error {
 	return nil
 }
 
-// checkImport asks the agent what the file alone cannot tell: whether it has the namespaces, and whether an entry
-// without a value would erase one.
+// checkImport asks the agent what the file alone cannot tell: whether it has TTLs and the namespaces, and whether an
+// entry without a value would erase one.
 func (c *call) checkImport(entries []importEntry) error {
+	if i := slices.IndexFunc(entries, func(e importEntry) bool { return e.ttl != "" }); i >= 0 && c.isConsul() {
+		return fmt.Errorf(`%s has a "ttl", but keys never expire in Consul. To accept that, use 'consul kv import'`,
+			entries[i].name(i))
+	}
 	asked := map[string]bool{"": true}
 	for i, e := range entries {
 		if e.value != nil && asked[e.place.Encode()] {
@@ -231,15 +246,20 @@ func (c *call) importKey(e importEntry) error {
 	if e.flags != 0 {
 		query.Set("flags", strconv.FormatUint(e.flags, 10))
 	}
+	if e.ttl != "" {
+		query.Set("ttl", e.ttl)
+	}
 	err := c.api.Put(kvPath(e.key), query, e.value)
 	// Only a transaction creates a key with the segment "..", and its JSON holds only UTF-8.
 	if isStatus(err, http.StatusBadRequest) && slices.Contains(strings.Split(e.key, "/"), "..") && utf8.ValidString(e.key) {
 		err = c.createByTxn(e.key, e.value, e.flags, e.place)
 		// Base64 can make a value too large for a transaction. A key that exists takes it through its URL.
-		if isStatus(err, http.StatusRequestEntityTooLarge) {
-			if err = c.createByTxn(e.key, nil, e.flags, e.place); err == nil {
-				err = c.api.Put(kvPath(e.key), query, e.value)
-			}
+		large := isStatus(err, http.StatusRequestEntityTooLarge)
+		if large {
+			err = c.createByTxn(e.key, nil, e.flags, e.place)
+		}
+		if err == nil && (large || e.ttl != "") { // a transaction takes no TTL until an upgrade is finished
+			err = c.api.Put(kvPath(e.key), query, e.value)
 		}
 	}
 	if err != nil {

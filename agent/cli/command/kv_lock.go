@@ -19,9 +19,9 @@ import (
 
 var lockVerbs = []verb{{
 	name: "lock", usage: "[options] PREFIX CHILD...", synopsis: "Runs a command while holding a lock",
-	about: "Acquires a lock under a prefix of the KV store, runs a command, and releases the lock. If the lock is " +
-		"lost, the command gets SIGTERM, and SIGKILL after 5 seconds, and the exit code is 1. With -n above 1, the " +
-		"lock is a semaphore.",
+	about: "Acquires a lock under a prefix of the KV store, runs a command, releases the lock, and exits with the " +
+		"command's exit code. If the lock is lost, the command gets SIGTERM, and SIGKILL after 5 seconds, and the exit " +
+		"code is 1. With -n above 1, the lock is a semaphore.",
 	example: "lock -try=30s service/backup ./backup.sh", setup: lock}}
 
 // lockFlags are the flags of the verb.
@@ -43,7 +43,8 @@ func lock(fs *flag.FlagSet) func(*call) error {
 	fs.BoolVar(&f.verbose, "verbose", false, "Print each step.")
 	fs.BoolVar(&f.shell, "shell", true, "Run the command in a shell.")
 	fs.BoolVar(&f.passStdin, "pass-stdin", false, "Pass standard input to the command.")
-	fs.BoolVar(&f.childStatus, "child-exit-code", false, "Exit with 2 if the command fails.")
+	fs.BoolVar(&f.childStatus, "child-exit-code", false,
+		"Exit with 2 if the command fails, whatever its exit code. With =false, exit with 0 then, as Consul does.")
 	return func(c *call) error {
 		switch {
 		case f.limit <= 0:
@@ -56,7 +57,24 @@ func lock(fs *flag.FlagSet) func(*call) error {
 			return errors.New("Number for 'monitor-retry' must be >= 0")
 		}
 		l := &locker{lockFlags: f, ui: c.ui, prefix: strings.Trim(c.args[0], "/"), child: c.args[1:]}
-		return l.run(c.api)
+		fs.Visit(func(given *flag.Flag) { l.asConsul = l.asConsul || given.Name == "child-exit-code" })
+		err := l.run(c.api)
+		if l.stopped && err == exit(terminated) {
+			endBySIGTERM()
+		}
+		return err
+	}
+}
+
+// terminated is how shells report a process that SIGTERM has ended.
+const terminated = 128 + int(syscall.SIGTERM)
+
+// endBySIGTERM ends this process as the command has ended. systemd takes that for a clean stop, but not the exit code
+// that stands for it. It returns if the system cannot do that.
+func endBySIGTERM() {
+	self, err := os.FindProcess(os.Getpid())
+	if err == nil && self.Pid != 1 && self.Signal(syscall.SIGTERM) == nil { // the first process of a container is immune
+		time.Sleep(signalLag)
 	}
 }
 
@@ -76,6 +94,9 @@ type locker struct {
 	ui     cli.UI
 	prefix string
 	child  []string
+
+	asConsul bool // -child-exit-code is given, with either value
+	stopped  bool // a signal has asked this process to end
 
 	session *client.Session
 	lock    client.Exclusion
@@ -98,6 +119,7 @@ func shutdownSignals() []os.Signal {
 func (l *locker) run(api *client.Client) error {
 	signalled, stop := signal.NotifyContext(context.Background(), shutdownSignals()...)
 	defer stop()
+	defer func() { l.stopped = signalled.Err() != nil }()
 	ctx, shutdown := context.WithCancel(signalled)
 	defer shutdown()
 	requests, cancel := context.WithCancelCause(context.Background())
@@ -106,7 +128,7 @@ func (l *locker) run(api *client.Client) error {
 	if err := l.acquire(ctx, api.Until(requests), abandon); err != nil {
 		return err
 	}
-	failed, aborted := l.runChild(ctx)
+	code, aborted := l.runChild(ctx)
 	if aborted != nil {
 		shutdown()
 	}
@@ -117,8 +139,10 @@ func (l *locker) run(api *client.Client) error {
 		return err
 	case err != nil || aborted != nil:
 		return errors.Join(aborted, err)
-	case failed && l.childStatus:
+	case code != 0 && l.childStatus:
 		return exit(2)
+	case code != 0 && !l.asConsul:
+		return exit(code)
 	}
 	return nil
 }

@@ -2,11 +2,14 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"concord/agent/cli/client"
@@ -21,15 +24,15 @@ const (
 	signalLag = time.Second
 )
 
-// runChild runs the command until it exits, the lock is lost, or ctx ends. It tells whether the command failed, and
-// why it was skipped, or terminated for the sake of the lock.
-func (l *locker) runChild(ctx context.Context) (failed bool, aborted error) {
+// runChild runs the command until it exits, the lock is lost, or ctx ends. It returns the exit code as a shell
+// would, and why the command was skipped, or terminated for the sake of the lock.
+func (l *locker) runChild(ctx context.Context) (code int, aborted error) {
 	l.say("Starting handler")
 	if ctx.Err() != nil {
-		return false, errGaveUp
+		return 0, errGaveUp
 	}
 	if l.session.Lease() <= 0 { // printing can block for any time
-		return false, fmt.Errorf("Lock acquisition failed: %w", client.ErrNotRenewed)
+		return 0, fmt.Errorf("Lock acquisition failed: %w", client.ErrNotRenewed)
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, shutdownSignals()...)
@@ -38,7 +41,7 @@ func (l *locker) runChild(ctx context.Context) (failed bool, aborted error) {
 	release, err := cmd.Start()
 	if err != nil {
 		l.ui.Error("Error starting handler: " + err.Error())
-		return true, nil
+		return notStarted, nil
 	}
 	err, lost := l.supervise(ctx, cmd, signals)
 	if expired := release(); expired {
@@ -50,7 +53,25 @@ func (l *locker) runChild(ctx context.Context) (failed bool, aborted error) {
 	if lost != nil {
 		aborted = fmt.Errorf("Lock considered lost, so the command was terminated: %w", lost)
 	}
-	return err != nil, aborted
+	return exitCodeOf(err), aborted
+}
+
+// notStarted is the exit code of shells for a command that they do not find.
+const notStarted = 127
+
+// exitCodeOf takes the result of waiting for a command.
+func exitCodeOf(result error) int {
+	ended, ok := errors.AsType[*exec.ExitError](result)
+	switch {
+	case result == nil:
+		return 0
+	case !ok:
+		return 1
+	}
+	if status := ended.Sys().(syscall.WaitStatus); status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return ended.ExitCode()
 }
 
 // supervise waits for the command, and terminates it if the lock is lost or ctx ends.

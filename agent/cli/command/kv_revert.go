@@ -206,7 +206,7 @@ func (c *call) deleteTree(prefix string) error {
 	if err != nil {
 		return fmt.Errorf("Error deleting key %s: %w", prefix, err)
 	}
-	c.ui.Output("Success! Deleted keys with prefix: " + prefix)
+	c.ui.Output("Success! Deleted keys with prefix: " + line(prefix))
 	if h.Get("X-Concord-Deleted") == "" {
 		if unrecorded != "" {
 			c.ui.Warn(unrecorded)

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
+
+	"golang.org/x/term"
 
 	"concord/agent/cli"
 	"concord/agent/cli/command"
@@ -12,7 +15,27 @@ import (
 )
 
 // Main runs the command that the arguments of the process name, and ends the process.
-func Main() { os.Exit(run(cli.Streams{Out: os.Stdout, Err: os.Stderr}, os.Args[1:])) }
+func Main() {
+	out := new(stdout)
+	ui := cli.Streams{Out: out, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stdout.Fd()))}
+	code := run(ui, os.Args[1:])
+	if err := out.failed.Load(); err != nil {
+		ui.Error("Error! The output is not complete: " + (*err).Error())
+		code = max(code, 1)
+	}
+	os.Exit(code)
+}
+
+// stdout remembers a failed write, so that a backup on a full disk does not pass for a success.
+type stdout struct{ failed atomic.Pointer[error] }
+
+func (s *stdout) Write(p []byte) (int, error) {
+	n, err := os.Stdout.Write(p)
+	if err != nil {
+		s.failed.CompareAndSwap(nil, &err)
+	}
+	return n, err
+}
 
 func allCommands(ui cli.UI) cli.Commands {
 	all := command.Commands(ui)

@@ -89,12 +89,14 @@ func TestListsWarnOfWhatACLsHide(t *testing.T) {
 				require.NotEqual(w, whole, out, l.command)
 				require.NotContains(w, out, "ACLs")
 				require.Contains(w, warnings, want, "%s with %q", l.command, secret)
-				require.Equal(w, l.command == "intention list", code != 0, "%s: only an empty list of intentions fails", l.command)
+				export := strings.HasPrefix(l.command, "kv export")
+				require.Equal(w, export || l.command == "intention list", code != 0, l.command)
+				require.False(w, export && out != "", "a part of an export was written")
 			}
 		}
 
 		grant("")
-		out, warnings, code := a.listAs("", "kv export")
+		out, warnings, code := a.listAs("", "kv export -incomplete")
 		require.Equal(w, []any{"[]\n", 0}, []any{out, code})
 		require.Contains(w, warnings, "Without a token")
 

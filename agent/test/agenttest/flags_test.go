@@ -134,7 +134,7 @@ var flagCases = []flagCase{
 	{verb: "peering generate-token", base: "-name=east", shows: "peerings", changes: "-name=west -meta=a=b"},
 	{verb: "peering delete", before: "peering generate-token -name=east", shows: "peerings", changes: "-name=east"},
 
-	{verb: "kv put", args: "k bmV3", shows: "kv/?recurse", changes: "-base64 -flags=1",
+	{verb: "kv put", args: "k bmV3", shows: "kv/?recurse", changes: "-base64 -flags=1 -ttl=1h",
 		refused: "-cas -acquire -release -modify-index=1 -session=$session"},
 	{verb: "kv put", base: "-cas", args: "k new", shows: "kv/?recurse", changes: "-modify-index=$index"},
 	{verb: "kv put", base: "-acquire", args: "k", shows: "kv/?recurse", changes: "-session=$session"},

@@ -81,7 +81,8 @@ func TestVersionsAndReverts(t *testing.T) {
 		require.Contains(w, a.refuses("kv", "get", "-at=150s", "k2"), "was purged")
 
 		a.Put("/v1/kv/vault/a", "1")
-		require.Contains(w, a.run("kv", "export", "-at=0s"), "Keys with the prefix vault/ are left out")
+		require.Contains(w, a.refuses("kv", "export", "-at=0s"), "Keys with the prefix vault/ are left out")
+		require.Contains(w, a.run("kv", "export", "-incomplete", "-at=0s"), `"key": "k2"`)
 		require.Contains(w, a.run("kv", "delete", "-recurse", ""), "Deleted 3 keys. The history cannot bring back 1 of them")
 		a.Put("/v1/kv/vault/a", "1")
 		require.Regexp(w, `cannot bring them back[^\n]*\n$`, a.run("kv", "delete", "-recurse", "vault/"))

@@ -277,6 +277,22 @@
   reason: '`kv put ../agent/leave` must not stop the agent, and stored keys must work'
   checked: Vault writes the names that its users choose, and Concord accepts more of them than Consul
 
+- id: lock-exit-code
+  section: Keys, sessions and locks
+  subject: the command of `lock` fails, without `-child-exit-code`
+  consul: exits with 0
+  concord: exits with the command's code; with 0 for `-child-exit-code=false`
+  reason: a job that has failed must not report success
+  checked: none of the five programs runs the command
+
+- id: kv-export-exact
+  section: Keys, sessions and locks
+  subject: '`kv export` of keys that ACLs hide in part, or whose names are not UTF-8'
+  consul: leaves the hidden keys out, and exits with 0; replaces the bytes
+  concord: fails, unless `-incomplete` is set; keeps the bytes in `key_base64`
+  reason: a backup must not lose keys silently
+  checked: none of the five programs runs the command
+
 - id: lock-lost
   section: Keys, sessions and locks
   subject: '`lock` loses its lock; it cannot renew its session for 10 s, also after Ctrl-Z'
