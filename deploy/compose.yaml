@@ -5,8 +5,7 @@ name: concord
 x-server: &server
   image: concord
   command: [agent, -server, -bootstrap-expect=3, -data-dir=/var/lib/concord, -client=0.0.0.0, -ui,
-    -retry-join=server1, -retry-join=server2, -retry-join=server3, -retry-interval=1s,
-    "-hcl=autopilot { min_quorum = 3 }"]
+    -retry-join=server1, -retry-join=server2, -retry-join=server3, -retry-interval=1s]
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

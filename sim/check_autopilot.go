@@ -14,7 +14,11 @@ func (c *checkers) cleansUp(leader *Host, id raft.ID) {
 	st, _ := leader.node.RaftStatus()
 	settings := leader.autopilotSettings()
 	if c.w.Now() < c.settingsChanged+100*ms { // the store has new ones a moment before the node hears of them
-		settings = autopilot.Config{CleanupDeadServers: true}
+		settings = autopilot.Config{CleanupDeadServers: true, MinQuorum: 1}
+	}
+	failed := func(m swim.Member) bool { return m.ID == string(id) && m.State == swim.StateDead }
+	if !slices.ContainsFunc(leader.node.Members(), failed) { // it may have left
+		settings.MinQuorum = max(1, settings.MinQuorum)
 	}
 	c.w.cover("autopilot removes a server")
 	if why := forbidsRemoval(settings, st.Config, id, leader.deadServers(&st)); why != "" && !c.forked {
@@ -34,6 +38,8 @@ func forbidsRemoval(settings autopilot.Config, config raft.Configuration, id raf
 		return "half of the voters or more are dead"
 	case voters-1 < int(settings.MinQuorum):
 		return "fewer than min_quorum voters remain"
+	case settings.MinQuorum == 0 && voters <= 3:
+		return "fewer than three voters remain"
 	}
 	return ""
 }

@@ -30,7 +30,7 @@ type promise struct {
 var promises = map[string]promise{
 	"agent": {Correctness, "An agent takes every valid registration of a service of its own."},
 	"autopilot": {Correctness, "Autopilot removes a server only if cleanup is on, and a voter only if fewer than half " +
-		"are dead and min_quorum remain."},
+		"are dead and min_quorum remain, by default three."},
 	"check-and-set": {Correctness, "A conditional write succeeds only if its record has the expected index, " +
 		"and is then not refused as stale."},
 	"true age": {Correctness, "A stale read, answered or waiting, lacks no commit that is older than its reported age."},

@@ -72,7 +72,7 @@ func (b *builder) serverKeys() []key {
 		{name: "autopilot.max_trailing_logs", to: &a.MaxTrailingLogs,
 			shown: "AutopilotMaxTrailingLogs", help: "A server is unhealthy if its log lags by more entries."},
 		{name: "autopilot.min_quorum", to: &a.MinQuorum, shown: "AutopilotMinQuorum",
-			help: "Autopilot does not remove failed servers if fewer than this number would remain."},
+			help: "Autopilot does not remove failed servers if fewer than this number of voters would remain; 0: three."},
 		{name: "autopilot.server_stabilization_time", to: &a.ServerStabilizationTime,
 			shown: "AutopilotServerStabilizationTime",
 			help:  "How long a new server must be healthy before it is promoted to voter."},

@@ -283,6 +283,7 @@ func (n *Node) onMember(p *pool, ev swim.Event) {
 	if p == n.lan && n.server != nil {
 		n.server.led.Reconciler.OnMember(ev)
 		n.server.bootstrap.onMember(ev)
+		n.server.autopilot.onMember(ev)
 		n.identity.reportMissed(ev.Member)
 	}
 	if what := strings.ToLower(strings.TrimPrefix(eventNames[ev.Type], "EventMember")); p == n.wan {

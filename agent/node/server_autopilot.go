@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"maps"
 	"time"
 
 	"concord/agent/node/duty"
@@ -23,6 +24,8 @@ type pilot struct {
 	lost map[raft.ID]time.Duration
 	// surplus outlasts a change of the leader, so followers keep it too.
 	surplus surplus
+	// pruned are the members of the configuration that have left, and that gossip has forgotten. Followers keep them too.
+	pruned map[raft.ID]bool
 }
 
 // surplus counts the dead voters in whose place another server was promoted.
@@ -52,19 +55,32 @@ func (s *server) gossipMisses(id raft.ID) bool {
 // pilotInterval is how often the leader looks; Consul's.
 const pilotInterval = 2 * time.Second
 
-func newPilot(s *server) *pilot { return &pilot{timer: timer{never}, s: s} }
+func newPilot(s *server) *pilot { return &pilot{timer: timer{never}, s: s, pruned: map[raft.ID]bool{}} }
 
 func (p *pilot) Deadline() time.Duration { return p.at }
 
 func (p *pilot) Lead(l duty.Leadership) {
 	*p = pilot{timer: timer{l.Now()}, s: p.s, auto: autopilot.New(), config: p.s.n.cfg.Autopilot,
-		lost: map[raft.ID]time.Duration{}, surplus: p.surplus}
+		lost: map[raft.ID]time.Duration{}, surplus: p.surplus, pruned: p.pruned}
 }
 
-func (p *pilot) Follow() { *p = pilot{timer: timer{never}, s: p.s, surplus: p.surplus} }
+func (p *pilot) Follow() {
+	*p = pilot{timer: timer{never}, s: p.s, surplus: p.surplus, pruned: p.pruned}
+}
+
+// onMember notes force-leave -prune, after which gossip cannot tell the server from one that it has not met yet.
+func (p *pilot) onMember(ev swim.Event) {
+	id := raft.ID(ev.Member.Tags[tagID])
+	if _, member := p.s.config.Server(id); member && ev.Type == swim.EventReap && ev.Member.State == swim.StateLeft {
+		p.pruned[id] = true
+	} else {
+		delete(p.pruned, id)
+	}
+}
 
 // onConfiguration lets the removal of a replaced voter follow as soon as the promotion is committed.
 func (p *pilot) onConfiguration(st *raft.Status) {
+	maps.DeleteFunc(p.pruned, func(id raft.ID, _ bool) bool { _, member := st.Config.Server(id); return !member })
 	p.s.advertiseFounder(st.Config)
 	p.s.reportMisplaced(st.Config)
 	if p.surplus.update(p.s, st.Config); p.auto != nil && p.surplus.count > 0 && st.ConfigCommitted {
@@ -197,6 +213,8 @@ func (p *pilot) facts(st raft.Status) autopilot.Input {
 	for _, v := range st.Followers {
 		if _, unknown := followers[v.ID]; unknown && s.answers(v) { // gossip has not met it yet
 			in.Facts = append(in.Facts, autopilot.Facts{ID: string(v.ID), LastContact: -1, Answers: true})
+		} else if unknown && p.pruned[v.ID] {
+			in.Facts = append(in.Facts, autopilot.Facts{ID: string(v.ID), LastContact: -1, Liveness: autopilot.Left})
 		}
 	}
 	return in

@@ -40,10 +40,6 @@ metadata:
     app.kubernetes.io/instance: concord
     app.kubernetes.io/component: server
 data:
-  # A server that is away keeps its vote, unless three voters remain. Only a new cluster takes this setting, so it has
-  # to fit every later size. Agents read this file first, so that server.hcl can override it.
-  chart.hcl: |
-    autopilot { min_quorum = 3 }
   server.hcl: |
     ui_config { enabled = true }
 ---

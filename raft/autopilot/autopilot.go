@@ -225,7 +225,7 @@ func (a *Autopilot) removeReplaced(_ time.Duration, cfg Config, in *Input) (Deci
 	return removal(m, a.servers[m.ID]), true
 }
 
-// dispensable lists the dead voters, if one of them may be removed.
+// dispensable lists the dead voters of which one may be removed.
 func (a *Autopilot) dispensable(cfg Config, in *Input) []raft.Server {
 	var dead []raft.Server
 	for _, m := range in.Config.Servers {
@@ -233,18 +233,25 @@ func (a *Autopilot) dispensable(cfg Config, in *Input) []raft.Server {
 			dead = append(dead, m)
 		}
 	}
-	if !cfg.MayRemoveVoter(in.Config.Voters(), len(dead)) {
-		return nil
-	}
-	return slices.DeleteFunc(dead, func(m raft.Server) bool { return m.ID == in.Leader })
+	return slices.DeleteFunc(dead, func(m raft.Server) bool {
+		rules := cfg
+		if a.servers[m.ID].liveness == Left { // it does not return, so only an explicit minimum keeps it
+			rules.MinQuorum = max(1, cfg.MinQuorum)
+		}
+		return m.ID == in.Leader || !rules.MayRemoveVoter(in.Config.Voters(), len(dead))
+	})
 }
+
+// DefaultMinQuorum is what a Config.MinQuorum of 0 stands for. Two voters need the same quorum as three, so a removal
+// would gain nothing, and the removed server could not help when it returns.
+const DefaultMinQuorum = 3
 
 // MayRemoveVoter tells whether autopilot may remove one voter, given the number of voters and how many of them are
 // dead. CleanupDeadServers must be set, fewer than half of the voters may be dead, and at least MinQuorum voters must
 // remain. If half or more seem dead, the network may be partitioned instead, and a removal would let this side form a
 // quorum alone. Nonvoters do not count: a new server replaces a dead voter only once it is a voter itself.
 func (c Config) MayRemoveVoter(voters, dead int) bool {
-	return c.CleanupDeadServers && 2*dead < voters && uint(voters) > c.MinQuorum
+	return c.CleanupDeadServers && 2*dead < voters && uint(voters) > cmp.Or(c.MinQuorum, DefaultMinQuorum)
 }
 
 func removal(m raft.Server, s *server) Decision {

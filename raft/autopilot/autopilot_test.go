@@ -1,6 +1,7 @@
 package autopilot_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
@@ -113,7 +114,10 @@ func TestCleanup(t *testing.T) {
 		minQuorum     uint
 		removed       raft.ID
 	}{
-		{"ABC", "c", 0, "c"},
+		{"ABC", "c", 0, ""},        // three voters remain by default
+		{"ABC", "c", 2, "c"},       //
+		{"ABC", "c", 1, "c"},       //
+		{"ABCD", "d", 0, "d"},      //
 		{"ABC", "c", 3, ""},        // would go below MinQuorum
 		{"ABCD", "d", 3, "d"},      //
 		{"ABC", "bc", 0, ""},       // more than half
@@ -209,7 +213,7 @@ func TestNeverBelowALivingMajority(t *testing.T) {
 						}
 					}
 					require.GreaterOrEqual(t, living, quorum.Size(next.Voters()))
-					require.GreaterOrEqual(t, uint(next.Voters()), cfg.MinQuorum)
+					require.GreaterOrEqual(t, uint(next.Voters()), cmp.Or(cfg.MinQuorum, 3))
 				}
 			}
 			input.Config = next
@@ -228,7 +232,7 @@ func TestWhoAnswersIsNotRemoved(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := autopilot.New()
-			input := in("ABC", "")
+			input := in("ABCD", "")
 			input.Facts[2] = facts
 			_, removed := a.Step(0, config(), input)
 			require.False(t, removed)
@@ -283,7 +287,7 @@ func TestServerThatIsAwayOrUnknownIsNotHealthy(t *testing.T) {
 // Gossip may call a leader dead that has just demoted itself. It neither removes itself, nor counts as a dead voter.
 func TestDemotedLeaderRemovesOnlyTheDeadVoter(t *testing.T) {
 	t.Parallel()
-	a, input := autopilot.New(), in("aBCD", "ad")
+	a, input := autopilot.New(), in("aBCDE", "ad")
 	a.Look(0, config(), input)
 	d, _ := a.Step(time.Hour, config(), input)
 	require.Equal(t, raft.RemoveServer, d.Change.Type)

@@ -197,16 +197,29 @@ func TestAbruptScaleIn(t *testing.T) {
 	}
 }
 
-// Servers that die one after the other are removed down to MinQuorum.
+// Servers that die one after the other are removed down to three.
 func TestScaleInStepByStep(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, "abcde", 3)
+	c := newCluster(t, "abcde", 0)
 	for _, id := range "edcb" {
 		c.set(autopilot.Failed, string(id))
 		c.run(time.Minute)
 	}
 	require.Equal(t, []string{"10s -e", "1m10s -d"}, c.did)
 	require.Equal(t, 3, c.config.Voters())
+}
+
+// The server that was away votes as soon as it is back.
+func TestThreeServersTolerateOneFailureAfterAnother(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "abc", 0)
+	for _, id := range []string{"c", "b", "a"} {
+		c.set(autopilot.Failed, id)
+		c.run(time.Hour)
+		require.NotEmpty(t, c.leader)
+		c.set(autopilot.Alive, id)
+	}
+	require.Empty(t, c.did)
 }
 
 // A dead server's successor joins before the dead one is removed.

@@ -1,8 +1,8 @@
 // Package autopilot decides which nonvoter to promote and which dead server to remove, and reports how healthy the
 // servers are. It is pure: it decides, and its caller acts.
 //
-// Except for Input.Replaced, Input.BrokenLinks, Facts.Trouble and Facts.StaysNonvoter, its rules are those of
-// Consul's autopilot (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
+// Except for DefaultMinQuorum, Input.Replaced, Input.BrokenLinks, Facts.Trouble and Facts.StaysNonvoter, its rules are
+// those of Consul's autopilot (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
 package autopilot
 
 import "time"
@@ -15,7 +15,8 @@ type Config struct {
 	LastContactThreshold time.Duration
 	// MaxTrailingLogs is by how many entries a healthy server may trail the leader.
 	MaxTrailingLogs uint64
-	// MinQuorum is the least number of voters that removing dead servers may leave. 0 means no minimum.
+	// MinQuorum is the least number of voters that removing dead servers may leave. 0 means DefaultMinQuorum for
+	// failed servers, and no minimum for servers that have left.
 	MinQuorum uint
 	// ServerStabilizationTime is how long a server must have been healthy before it is promoted.
 	ServerStabilizationTime time.Duration

@@ -179,11 +179,15 @@ func (o *operator) failServer(fail func(*Agent)) *Agent {
 	return o.named(`The server (\w+)`)
 }
 
-// shrink loses one server, which autopilot removes.
+// shrink loses one server, and removes it.
 func (o *operator) shrink() (lost *Agent) {
 	o.form()
 	lost = o.followers()[0]
 	o.drop(lost)
+	o.await("the removal", func() bool {
+		o.clients[0].Try("PUT", "/v1/agent/force-leave/"+lost.Name, "")
+		return len(o.servers[0].raftServers()) == len(o.servers)
+	})
 	o.consult(o.clients[0])
 	return lost
 }

@@ -46,7 +46,9 @@ func TestDoctor(t *testing.T) {
 		rest := slices.DeleteFunc(slices.Clone(c.Servers), func(a *Agent) bool { return a == last })
 		rest[0].Stop()
 		last.awaitFinding("agent-silent", all...)
-		last.awaitFinding("even-voters") // when autopilot has removed the server
+		last.awaitFinding("server-failed")
+		last.run("force-leave", rest[0].Name)
+		last.awaitFinding("even-voters")
 		rest[1].Stop()
 		last.awaitFinding("quorum-lost")
 		c.Clients[0].awaitFinding("server-failed")

@@ -24,35 +24,24 @@ func shipped(t *testing.T, pattern string) string {
 func TestRollingUpdateKeepsTheQuorum(t *testing.T) {
 	t.Parallel()
 	probe := shipped(t, `(?s)kind: StatefulSet.*?readinessProbe:\s+httpGet: \{path: "(.*?)"`)
-	for name, x := range map[string]struct {
-		config string
-		voters int // while a pod is away
-	}{
-		"a new cluster":                {shipped(t, `(autopilot \{.*\})`), 3},
-		"a cluster without min_quorum": {"", 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			Run(t, func(w *World) {
-				c := w.Cluster(Spec{Servers: 3, Clients: 1, ACL: true, ServerConfig: x.config})
-				client := c.Clients[0]
-				ready := func(a *Agent) bool { return a.Do(5*time.Second, "GET", probe, "", "X-Consul-Token", "").OK() }
-				require.False(w, ready(client))
-				for _, s := range c.Servers {
-					s.Stop()
-					w.Within(10*time.Second, "a write", func() bool { return client.Try("PUT", "/v1/kv/k", "v").OK() })
-					time.Sleep(40 * time.Second)
-					require.Len(w, voters(client.raftServers()), x.voters)
-					s.Start()
-					w.await("a ready pod", func() bool { return ready(s) })
-					require.Len(w, voters(client.raftServers()), 3)
-				}
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Clients: 1, ACL: true})
+		client := c.Clients[0]
+		ready := func(a *Agent) bool { return a.Do(5*time.Second, "GET", probe, "", "X-Consul-Token", "").OK() }
+		require.False(w, ready(client))
+		for _, s := range c.Servers {
+			s.Stop()
+			w.Within(10*time.Second, "a write", func() bool { return client.Try("PUT", "/v1/kv/k", "v").OK() })
+			time.Sleep(40 * time.Second)
+			require.Len(w, voters(client.raftServers()), 3)
+			s.Start()
+			w.await("a ready pod", func() bool { return ready(s) })
+			require.Len(w, voters(client.raftServers()), 3)
+		}
 
-				each(c.Servers, (*Agent).Stop)
-				require.False(w, ready(c.Servers[0].Start()))
-				each(c.Servers[1:], func(s *Agent) { s.Start() })
-				each(c.Servers, func(s *Agent) { w.await("a ready pod", func() bool { return ready(s) }) })
-			})
-		})
-	}
+		each(c.Servers, (*Agent).Stop)
+		require.False(w, ready(c.Servers[0].Start()))
+		each(c.Servers[1:], func(s *Agent) { s.Start() })
+		each(c.Servers, func(s *Agent) { w.await("a ready pod", func() bool { return ready(s) }) })
+	})
 }

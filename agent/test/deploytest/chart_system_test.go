@@ -68,7 +68,7 @@ func TestChangesOfSize(t *testing.T) {
 				k.resize(large)
 				k.resize(small)
 				k.resize(large)
-				require.Contains(w, run(w, k.client.Agent, "operator", "autopilot", "get-config"), "MinQuorum = 3\n")
+				requireVoters(w, k.client.Agent, large)
 			})
 		})
 	}

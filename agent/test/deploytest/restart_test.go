@@ -28,15 +28,14 @@ func TestRollingUpdate(t *testing.T) {
 	})
 }
 
-// A cluster that an earlier chart has formed has no min_quorum, so the readiness probe alone has to protect it.
+// With a min_quorum of 1, the readiness probe alone has to protect the cluster.
 func TestDrain(t *testing.T) {
 	t.Parallel()
-	for _, minQuorum := range []string{"3", "0"} {
+	for _, minQuorum := range []string{"0", "1"} {
 		t.Run("min_quorum "+minQuorum, func(t *testing.T) {
 			t.Parallel()
 			eachDowntime(t, []int{40}, func(w *agenttest.World, downtime time.Duration) {
 				k := install(w, plainManifests(w), downtime, nil)
-				require.Contains(w, run(w, k.client.Agent, "operator", "autopilot", "get-config"), "MinQuorum = 3\n")
 				run(w, k.client.Agent, "operator", "autopilot", "set-config", "-min-quorum="+minQuorum)
 				underLoad(w, k.client.Agent, func() {
 					k.drain()

@@ -26,7 +26,7 @@ func systemctlStart(s *agenttest.Agent) bool { return s.Start().Process().AwaitV
 
 func TestRollingRestartUnderSystemd(t *testing.T) {
 	t.Parallel()
-	for _, minQuorum := range []string{"3", "0"} {
+	for _, minQuorum := range []string{"3", "1"} {
 		t.Run("min_quorum "+minQuorum, func(t *testing.T) {
 			t.Parallel()
 			eachDowntime(t, []int{25}, func(w *agenttest.World, downtime time.Duration) {

@@ -17,12 +17,6 @@ metadata:
   name: {{ include "concord.name" . }}
   labels: {{- include "concord.labels" . | nindent 4 }}
 data:
-  {{- if eq .role "server" }}
-  # A server that is away keeps its vote, unless three voters remain. Only a new cluster takes this setting, so it has
-  # to fit every later size. Agents read this file first, so that server.hcl can override it.
-  chart.hcl: |
-    autopilot { min_quorum = 3 }
-  {{- end }}
   {{ .role }}.hcl: |
     {{- .config | nindent 4 }}
 {{- end }}
