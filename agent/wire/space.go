@@ -17,6 +17,8 @@ type Space struct {
 	Grown int64
 	// Refusing tells that the leader refuses writes that add data, as far as this server knows.
 	Refusing bool
+	// StateBytes is the size of its state; 0: it does not say.
+	StateBytes int64
 }
 
 func (s *Space) Fields(c *field.Coder) {
@@ -27,6 +29,7 @@ func (s *Space) Fields(c *field.Coder) {
 	c.Int64(&s.Compaction)
 	c.Int64(&s.Grown)
 	c.Bool(&s.Refusing)
+	c.Int64(&s.StateBytes)
 }
 
 // Margin is the room on a file system of some size for the writes that go on when new data is refused.

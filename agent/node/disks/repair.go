@@ -34,6 +34,7 @@ type Repair struct {
 	spareCluster string
 	shortage     shortage
 	sparesSince  time.Duration // since when SparesDisk has held on an exhausted disk; 0: it does not
+	crowdedUntil time.Duration // until when another program is suspected of taking all space that becomes free
 
 	// Each attempt that may fail has a time before which it is not repeated.
 	pauseAt, handOverAt, spareAt, askAt, dropAt time.Duration

@@ -261,6 +261,41 @@ func TestAStateIsDroppedOnlyBesideAQuorumOfWholeOnes(t *testing.T) {
 	}
 }
 
+func TestAStateIsDroppedOnlyIfTheLeadersThenFits(t *testing.T) {
+	t.Parallel()
+	const state, roomy = total / 4, reserve + margin
+	for name, x := range map[string]struct {
+		before, free, leaders int64 // before was free a second earlier
+		drops                 bool
+	}{
+		"equal states have filled equal disks":  {roomy, roomy, state, true},
+		"they have taken half of the margin":    {roomy - margin/2, roomy - margin/2, state, true},
+		"the leader does not say":               {roomy, roomy, 0, true},
+		"the leader's has outgrown this disk":   {roomy, roomy, state + roomy, false},
+		"a deletion has shrunk the leader's":    {reserve / 4, reserve / 4, state / 2, true},
+		"the smallest disk, before a deletion":  {reserve / 4, reserve / 4, state + margin, false},
+		"another program has filled the disk":   {reserve / 4, reserve / 4, state, false},
+		"it has left only the reserve":          {reserve, reserve, state - margin/2, false},
+		"it has yet to take what was just free": {reserve, reserve + margin/2, state, false},
+	} {
+		onDisk := func(free int64, later time.Duration) *Facts {
+			return follower(func(f *Facts) {
+				f.Disk = withRoom(free - roomy)
+				f.Disk.State, f.Now = state, now+later
+			})
+		}
+		r, f := Repair{}, onDisk(x.free, time.Second)
+		r.OnAppend(onDisk(x.before, 0), &raft.Message{Term: term})
+		r.OnNoRoom(f, &raft.ChunkWrite{Leader: term, Meta: raft.SnapshotMeta{Config: f.Config}})
+		var effects []Effect
+		for _, asked := range r.OnAppend(f, &raft.Message{Term: term}) {
+			c := &wire.Condition{Verification: &wire.Verification{Completed: true}, Space: &wire.Space{StateBytes: x.leaders}}
+			effects = r.OnVoterResponse(f, asked.(AskVoter), &wire.Response{KnownLeader: true, Reply: &wire.Reply{Condition: c}})
+		}
+		require.Equal(t, x.drops, len(effects) > 0, name)
+	}
+}
+
 func TestWhenTheQuorumNeedsASuspect(t *testing.T) {
 	t.Parallel()
 	done, running := &wire.Verification{Completed: true}, &wire.Verification{}

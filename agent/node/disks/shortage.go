@@ -85,9 +85,30 @@ func (r *Repair) wantsDrop(f *Facts) bool {
 	return r.IsNeeded() || f.Raft.FirstIndex > 1 // a complete log would build the same state again
 }
 
+// dropHelps tells whether the leader's state fits in place of the old state, with room for the entries that follow. If
+// only the reserve has been free lately, another program may take what a deletion frees. The old state then goes only
+// if it is itself the cause of the shortage: the leader's state is so much smaller that the margin would be free again.
+func (r *Repair) dropHelps(f *Facts, leader *wire.Space) bool {
+	d := f.Disk
+	if d == nil || r.missing || f.Applied == 0 { // at most a state that was set aside is at stake
+		return true
+	}
+	left := d.Free
+	if leader != nil && leader.StateBytes > 0 {
+		left += d.State - leader.StateBytes
+	}
+	if f.Now < r.crowdedUntil {
+		return left >= d.Reserve+wire.Margin(d.Total)
+	}
+	return left >= d.Reserve*3/4
+}
+
 // makeRoom begins a Round. The checkups do not serve for that, because a checkup may be older than another server's
 // wish to drop its own state, and an empty server makes none.
 func (r *Repair) makeRoom(f *Facts) (effects []Effect) {
+	if d := f.Disk; d != nil && d.Free < d.Reserve+wire.Margin(d.Total)/8 {
+		r.crowdedUntil = f.Now + f.CheckupInterval
+	}
 	if f.Now < r.dropAt || !r.wantsDrop(f) {
 		return nil
 	}
@@ -106,10 +127,13 @@ func (r *Repair) makeRoom(f *Facts) (effects []Effect) {
 }
 
 // OnVoterResponse takes a response to AskVoter that has come from that voter. The server gives up its old state once
-// the leader and enough other voters for a quorum have reported whole states.
+// the leader and enough other voters for a quorum have reported whole states, if the leader's state then fits.
 func (r *Repair) OnVoterResponse(f *Facts, asked AskVoter, resp *wire.Response) []Effect {
 	round := asked.Round
 	if !hasVerifiedState(resp) || f.Term != round.term || r.shortage.until != round.until || !r.wantsDrop(f) {
+		return nil
+	}
+	if asked.ID == f.Leader.ID && !r.dropHelps(f, resp.Reply.Condition.Space) {
 		return nil
 	}
 	round.whole = append(round.whole, asked.ID)

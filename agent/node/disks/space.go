@@ -77,7 +77,7 @@ func (s *Space) Report() *wire.Space {
 		return nil
 	}
 	report := s.own.Space
-	report.Refusing = s.refusing
+	report.Refusing, report.StateBytes = s.refusing, s.own.State
 	return &report
 }
 
