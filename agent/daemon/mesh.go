@@ -214,7 +214,9 @@ func (a *Agent) snapshot(proxy *state.Proxy, e grpcapi.Envoy) xds.Snapshot {
 	for _, problem := range problems {
 		a.log.Warn("mesh: skipped part of a proxy's configuration", "proxy", proxy.Registration.ID, "error", problem)
 	}
-	return envoy.Snapshot(all)
+	snapshot := envoy.Snapshot(all)
+	envoy.AddStandIns(snapshot, &own)
+	return snapshot
 }
 
 // authorityFiles are where operating systems have the authorities that they trust.

@@ -41,7 +41,7 @@ type AccessLogs struct {
 	Enabled             bool   `json:",omitempty"`
 	DisableListenerLogs bool   `json:",omitempty"`
 	Type                string `json:",omitempty"` // "stdout", "stderr" or "file"
-	// The directory must exist on every host with an Envoy. Otherwise that Envoy keeps its old intentions.
+	// The directory must exist on every host with an Envoy. Otherwise that Envoy writes no access log.
 	Path       string `json:",omitempty"`
 	JSONFormat string `json:",omitempty"`
 	TextFormat string `json:",omitempty"`

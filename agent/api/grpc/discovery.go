@@ -42,7 +42,8 @@ type Envoy struct {
 
 const discoveryService = "envoy.service.discovery.v3.AggregatedDiscoveryService"
 
-// permitEvery is how often a stream without changes looks whether its token still counts.
+// permitEvery is how often a stream without changes looks whether its token still counts, and offers again what
+// its client has rejected.
 const permitEvery = time.Minute
 
 // patience is how long a stream waits until the client asks for what belongs to a resource that it got.
@@ -234,6 +235,7 @@ func (f *follower) run(ctx context.Context) error {
 		case <-turn:
 			turn = nil
 		case <-again.C:
+			f.xds.Retry()
 		case <-ctx.Done():
 			return status.Error(codes.Unavailable, "this agent is shutting down")
 		}
@@ -259,7 +261,7 @@ func (f *follower) take(ctx context.Context, r *xds.Request) error {
 		}
 	}
 	if refusal != nil {
-		f.s.rare.Warn("grpc: a proxy rejected part of its configuration, and keeps the previous version", "proxy", f.id,
+		f.s.rare.Warn("grpc: a proxy rejected part of its configuration", "proxy", f.id,
 			"type", typeName(refusal), "names", strings.Join(refusal.Names, " "), "error", refusal.Reason)
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 )
 
 // Rejections has the last rejection (NACK) of each connected proxy that still lacks part of its configuration. Such a
-// proxy passes its health checks, but may enforce old intentions. The zero value is empty.
+// proxy may pass its health checks. The zero value is empty.
 type Rejections struct {
 	mu       sync.Mutex
 	byStream map[*follower]string

@@ -310,7 +310,7 @@ func faulty(t *testing.T) map[string]struct {
 		"border-permission": one("api leads to next, which is not exported to east.", "/v1/exported-services", `"api"`,
 			`"api","Consumers":{"Peers":["east"]}`),
 		"idempotency-full": one("every write with a new key gets 429.", "/v1/operator/clients", "", `{"KeysFull":true}`),
-		"proxy-rejects": one("2 of the proxies at a may enforce old intentions and routes: db rejects it.", self,
+		"proxy-rejects": one("2 of the proxies at a lack part of their configuration: db rejects it.", self,
 			`"Stats":{`, `"Stats":{"agent":{"proxies_rejecting":"2","proxy_rejections":"db rejects it"},`),
 		"peer-routes-ignored": one("2 of the proxies at a send calls to a peer's service without its routes and splits.",
 			"/v1/agent/metrics", `"Gauges":[`, `"Gauges":[{"Name":"consul.a.mesh.peer_routes_ignored","Value":2},`),

@@ -12,6 +12,6 @@ func rejectingProxies(v *view) string {
 	if stats["proxies_rejecting"] == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s of the proxies at %s may enforce old intentions and routes: %s.", stats["proxies_rejecting"],
+	return fmt.Sprintf("%s of the proxies at %s lack part of their configuration: %s.", stats["proxies_rejecting"],
 		v.name(), stats["proxy_rejections"])
 }

@@ -45,6 +45,7 @@ func Build(p *state.Proxy) (all Resources, problems []string) {
 func (b *builder) build() {
 	r := &b.Registration
 	b.note(fill(r.Config.Config, &b.settings), "the Config of %s", r.ID)
+	b.omitSettings()
 	switch r.Kind {
 	case catalog.KindProxy:
 		b.sidecar()
@@ -81,6 +82,8 @@ type builder struct {
 
 	strict      bool // an entry is about to be written, so settings without an effect are refused
 	anyProtocol bool // the entry also counts for proxies that speak another protocol
+
+	omitted []int // the parts that a stand-in lacks
 }
 
 // note remembers a problem with a part of the configuration, and tells whether there is one.

@@ -89,6 +89,9 @@ var extensions = map[string]func(*builder, *extension) error{
 func (b *builder) extend() {
 	b.functions()
 	for i, fields := range b.Registration.Config.EnvoyExtensions {
+		if slices.Contains(b.omitted, i) {
+			continue
+		}
 		x := extension{EnvoyExtension: &entry.EnvoyExtension{}, global: slices.Contains(b.Registration.GlobalExtensions, i)}
 		err := fill(fields, x.EnvoyExtension)
 		if err == nil {

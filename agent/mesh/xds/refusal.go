@@ -34,7 +34,7 @@ func (s *Stream) LastRefusal() *Refusal {
 		return (s.incremental || !sub.Whole) && (s.now[kind][name] == nil || !sub.all && !sub.names[name])
 	})
 	if len(s.refusals) == 0 {
-		return nil
+		return s.firstSetback()
 	}
 	return new(s.refusals[len(s.refusals)-1])
 }

@@ -6,6 +6,7 @@ package xds
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -22,6 +23,9 @@ type Resource struct {
 	// Parts are resources of the same type that must work before this one replaces an earlier version, such as the
 	// clusters of an aggregate cluster.
 	Parts []string
+	// StandIns are tried in their order if the client refuses this version. A nil element removes the resource. After
+	// the last element the client keeps what it has. It may be nil.
+	StandIns iter.Seq[*Resource]
 
 	provisional bool
 	inherited   bool // the client has got it on an earlier stream
@@ -113,7 +117,8 @@ var (
 // Stream is what the server knows about the client of one stream.
 type Stream struct {
 	incremental bool
-	now         Snapshot // nil: nothing is known yet
+	wanted      Snapshot // nil: nothing is known yet
+	now         Snapshot // wanted, with stand-ins for what the client has refused
 	subscribed  map[string]*subscription
 	sent        uint64 // responses, whose nonces are their numbers
 	// expected are children of new resources, such as the endpoints of a new cluster. An Envoy asks for them once it has
@@ -123,17 +128,19 @@ type Stream struct {
 	// further change while it waits for one, so it also gets a child that has left the snapshot meanwhile.
 	owed     map[string]*Resource
 	refusals []Refusal // that still stand, the oldest first
+	setbacks map[resourceID]*setback
 }
 
 // New returns the state of a stream that has just begun.
 func New(incremental bool) *Stream {
 	return &Stream{incremental: incremental, subscribed: map[string]*subscription{}, expected: map[string]struct{}{},
-		owed: map[string]*Resource{}}
+		owed: map[string]*Resource{}, setbacks: map[resourceID]*setback{}}
 }
 
 // Update says what the proxy's configuration is from now on.
 func (s *Stream) Update(now Snapshot) {
-	s.now = now
+	s.wanted = now
+	s.substitute()
 	maps.DeleteFunc(s.expected, func(name string, _ struct{}) bool {
 		return !slices.ContainsFunc(types, func(t Type) bool { return t.Child != "" && now[t.Child][name] != nil })
 	})
@@ -167,6 +174,7 @@ func (s *Stream) Receive(r *Request) (*Refusal, error) {
 	refusal := sub.answered(r, s.incremental)
 	if sent != sub.flight && (r.Error == "" || refusal != nil) {
 		s.noteVerdict(sub, sent, refusal)
+		s.noteSetbacks(sub, sent, refusal)
 	}
 	if refusal != nil && sub.Child != "" {
 		s.Hurry()

@@ -22,6 +22,7 @@ var letters = map[string]string{"s": Secret, "c": Cluster, "e": Endpoint, "l": L
 //	? a                the last refusal that still stands is of a; "?" alone: there is none
 //	later              all connections that stood have ended
 //	hurry              the client had time enough to ask for more
+//	retry              it is time to offer again what the client has refused
 type talk struct {
 	*Stream
 	nonces  map[string]string
@@ -37,6 +38,8 @@ func (c *talk) step(t *testing.T, line string) {
 	case "hurry":
 		require.True(t, c.Expects())
 		c.Hurry()
+	case "retry":
+		c.Retry()
 	case "now":
 		c.Update(snapshot(words[1:]...))
 	case ">":
@@ -101,7 +104,7 @@ func (c *talk) next() string {
 }
 
 // snapshot has resources such as "c:a=1". The endpoints of a cluster are its children. "c:a=1/p/q" is an aggregate
-// of the clusters p and q, and "c:a=1?" is provisional.
+// of the clusters p and q, and "c:a=1?" is provisional. "l:a=1,2,-" has version 2 and then a removal as stand-ins.
 func snapshot(all ...string) Snapshot {
 	now := Snapshot{}
 	for _, one := range all {
@@ -110,6 +113,7 @@ func snapshot(all ...string) Snapshot {
 		if now[letters[letter]] == nil {
 			now[letters[letter]] = map[string]*Resource{}
 		}
+		version, others, _ := strings.Cut(version, ",")
 		version, parts, aggregate := strings.Cut(version, "/")
 		version, provisional := strings.CutSuffix(version, "?")
 		r := &Resource{Name: name, Version: version}
@@ -120,6 +124,13 @@ func snapshot(all ...string) Snapshot {
 		}
 		if provisional {
 			r.MakeProvisional()
+		}
+		if others != "" {
+			var standIns []*Resource
+			for other := range strings.SplitSeq(others, ",") {
+				standIns = append(standIns, map[bool]*Resource{true: {Name: name, Version: other}}[other != "-"])
+			}
+			r.StandIns = slices.Values(standIns)
 		}
 		now[letters[letter]][name] = r
 	}

@@ -76,6 +76,10 @@ func TestDoctorFindsAProxyThatRejectsItsConfiguration(t *testing.T) {
 			found := diagnosis(1)
 			require.Regexp(w, `"db-sidecar-proxy" rejects the Listener "public_listener.*unable to open file`, found)
 			require.NotContains(w, found, "MIIC")
+			w.await("the listener without its log", func() bool {
+				accepted := envoy.accepted.Load().(string)
+				return strings.Contains(accepted, "public_listener") && !strings.Contains(accepted, "/log")
+			})
 			require.Equal(w, 403, a.Do(pollTimeout, "GET", "/v1/agent/self", "", "X-Consul-Token", "anonymous").Status)
 
 			logTo("/present/log")
