@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"concord/agent/daemon/federation"
 	"concord/agent/node"
 	"concord/catalog"
+	"concord/catalog/level"
 	"concord/internal/sys/sleep"
 	"concord/swim"
 	"concord/transport"
@@ -36,6 +38,17 @@ func (a *Agent) throughGateways(rpc *tcp.Config) {
 		Addr: a.wanAddr(), Members: a.poolMembers, Log: a.log}
 	a.ways, a.cfg.Node.Gateways = federation.NewWays(cfg), true
 	rpc.Detours, rpc.Names = a.ways, append(rpc.Names, cfg.Names()...)
+	a.certs.SharesName = a.hasAgentOfConcord7
+}
+
+// hasAgentOfConcord7 tells whether a member asks servers for the TLS name that Consul's gateways forward. A failed
+// member counts, because it may only be cut off from gossip.
+func (a *Agent) hasAgentOfConcord7() bool {
+	members, _ := a.poolMembers(a.ctx, false) // it fails only if the agent ends
+	return slices.ContainsFunc(members, func(m swim.Member) bool {
+		_, release, _ := strings.Cut(node.Release(m.Tags["build"]), "+")
+		return m.State != swim.StateLeft && level.Named(release) == level.Concord7
+	})
 }
 
 // addTunnel adds the transport of the server port, which takes the gossip of the WAN pool over.

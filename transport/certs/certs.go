@@ -77,6 +77,10 @@ type Store struct {
 	// replaced. Set it before the first change.
 	Changed func()
 
+	// SharesName tells whether client agents may still ask for server.DATACENTER.DOMAIN, which Consul's gateways
+	// forward. Otherwise that name needs a server's certificate. nil: they may. Set it before the first connection.
+	SharesName func() bool
+
 	doubts chan struct{} // see Doubts
 
 	mu       sync.Mutex // is held while something changes
@@ -118,7 +122,7 @@ func Open(cfg Config) (*Store, error) {
 	return s, s.Reload(cfg)
 }
 
-// Clone returns a store with the certificates that are in use, and without Changed. It reads no file.
+// Clone returns a store with the certificates that are in use, and without Changed and SharesName. It reads no file.
 func (s *Store) Clone() *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -217,7 +221,7 @@ func (s *Store) load() (*state, error) {
 			c.ClientCAs = next.clients.Clone() // next.rpc.roots go on to decide who is a server
 			c.ClientCAs.AppendCertsFromPEM(next.rpc.pem)
 		}
-		c.GetConfigForClient = s.cfg.forGuests(c)
+		c.GetConfigForClient = s.forGuests(s.cfg, c)
 	}
 	return next, nil
 }
@@ -366,24 +370,20 @@ func (s *Store) Incoming() (c *tls.Config, required bool) {
 }
 
 // Outgoing returns the configuration for connections to the servers of a datacenter, or nil if those connections do not
-// use TLS. An empty datacenter means the agent's own.
+// use TLS. An empty datacenter means the agent's own. It asks for no server name (SNI), so no gateway forwards it.
 func (s *Store) Outgoing(datacenter string) *tls.Config {
 	now := s.now.Load()
 	if !now.rpc.VerifyOutgoing {
 		return nil
 	}
 	c := now.rpc.common()
-	c.RootCAs, c.ServerName, c.DynamicRecordSizingDisabled = now.rpc.roots, now.serverName(datacenter), true
+	c.RootCAs, c.DynamicRecordSizingDisabled = now.rpc.roots, true
 	if now.rpc.cert != nil {
 		// Show it whatever authorities the other side names. If it trusts another one, its log then says so.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return now.rpc.cert, nil }
 	}
-	if !now.rpc.VerifyServerHostname {
-		c.InsecureSkipVerify = true // in place of it, and without a name:
-		c.VerifyConnection = func(peer tls.ConnectionState) error { return verify(peer, now.rpc.roots, "") }
-	} else if now.cfg.AnyDomain {
-		now.acceptAnyDomain(c, datacenter)
-	}
+	c.InsecureSkipVerify = true // VerifyConnection takes its place
+	c.VerifyConnection = func(peer tls.ConnectionState) error { return now.verifyServer(datacenter, peer) }
 	return c
 }
 

@@ -3,6 +3,7 @@ package certs
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"strings"
 )
 
@@ -18,13 +19,13 @@ func (n *state) demandedName(datacenter string, peer tls.ConnectionState) string
 	return n.serverName(datacenter)
 }
 
-// acceptAnyDomain lets an outgoing connection verify the demandedName, which is only known during the handshake.
-func (n *state) acceptAnyDomain(c *tls.Config, datacenter string) {
-	c.InsecureSkipVerify = true // VerifyConnection takes its place
-	c.VerifyConnection = func(peer tls.ConnectionState) error {
-		if err := verify(peer, n.rpc.roots, n.demandedName(datacenter, peer)); err != nil {
-			return &tls.CertificateVerificationError{UnverifiedCertificates: peer.PeerCertificates, Err: err}
-		}
-		return nil
+// verifyServer checks the certificate of the server that an outgoing connection has reached.
+func (n *state) verifyServer(datacenter string, peer tls.ConnectionState) error {
+	if !n.rpc.VerifyServerHostname {
+		return verify(peer, n.rpc.roots, "")
 	}
+	if err := verifyFor(x509.ExtKeyUsageServerAuth, peer, n.rpc.roots, n.demandedName(datacenter, peer)); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: peer.PeerCertificates, Err: err}
+	}
+	return nil
 }

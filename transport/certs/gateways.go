@@ -36,8 +36,8 @@ func (s *Store) AtConsulGateways(name, datacenter string) string {
 }
 
 // ThroughGateway reports whether a peer that asks for this TLS server name comes through a gateway, and so needs a
-// server's certificate. It is false for Consul's name for any server of this datacenter, because all local agents ask
-// for that name too.
+// server's certificate. It is false for Consul's name for any server of this datacenter, because the local agents of
+// concord.7 ask for that name too.
 func (s *Store) ThroughGateway(name string) bool { return s.now.Load().cfg.throughGateway(name) }
 
 func (cfg *Config) throughGateway(name string) bool {
@@ -46,12 +46,22 @@ func (cfg *Config) throughGateway(name string) bool {
 	})
 }
 
+var errReserved = errors.New("only servers may ask for the TLS name server.DATACENTER.DOMAIN, which gateways forward: " +
+	"if this is a client agent, upgrade it")
+
+// reserves tells whether a TLS server name is Consul's name for any server, and no client agent needs it.
+func (s *Store) reserves(name string) bool {
+	return !s.ThroughGateway(name) && s.ThroughGateway("."+name) && s.SharesName != nil && !s.SharesName()
+}
+
 var errGateway = errors.New("only servers may connect through a gateway, for RPC and WAN gossip")
 
 // checkGateway refuses all that do not belong on their way. A gateway lets in everybody who reaches it, and hides where
 // they are. So a certificate of a client agent is not enough there.
-func (n *state) checkGateway(class transport.Class, peer tls.ConnectionState) error {
+func (s *Store) checkGateway(n *state, class transport.Class, peer tls.ConnectionState) error {
 	switch through := n.cfg.throughGateway(peer.ServerName); {
+	case s.reserves(peer.ServerName) && !n.anyServer(peer):
+		return errReserved
 	case !through && class != transport.WANGossipStream:
 		return nil
 	case !through || class != transport.RPC && class != transport.WANGossipStream || !n.anyServer(peer):

@@ -20,7 +20,7 @@ var ErrNoIntroducing = errors.New("auto_config is not enabled on the server: " +
 	"set auto_config.authorization on the servers")
 
 // forGuests lets agents that want a certificate connect without one. c is for all others.
-func (cfg *Config) forGuests(c *tls.Config) func(*tls.ClientHelloInfo) (*tls.Config, error) {
+func (s *Store) forGuests(cfg Config, c *tls.Config) func(*tls.ClientHelloInfo) (*tls.Config, error) {
 	guests := map[string]*tls.Config{}
 	for protocol, served := range map[string]bool{enrolling: cfg.Enrolls || cfg.Introduces, introducing: cfg.Introduces} {
 		if served {
@@ -32,6 +32,9 @@ func (cfg *Config) forGuests(c *tls.Config) func(*tls.ClientHelloInfo) (*tls.Con
 	return func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 		for _, protocol := range h.SupportedProtos {
 			if guest := guests[protocol]; guest != nil && !cfg.throughGateway(h.ServerName) {
+				if s.reserves(h.ServerName) {
+					return nil, errReserved
+				}
 				return guest, nil
 			}
 		}
@@ -84,10 +87,8 @@ func (s *Store) visit(protocol string, refused error) *tls.Config {
 	c.NextProtos = []string{protocol}
 	verify := c.VerifyConnection
 	c.VerifyConnection = func(peer tls.ConnectionState) error {
-		if verify != nil {
-			if err := verify(peer); err != nil {
-				return err
-			}
+		if err := verify(peer); err != nil {
+			return err
 		}
 		if peer.NegotiatedProtocol != protocol {
 			return refused

@@ -38,7 +38,7 @@ func (s *Store) Identify(class transport.Class, peer tls.ConnectionState) (who t
 	if err := now.checkMesh(peer); err != nil {
 		return who, err
 	}
-	if err := now.checkGateway(class, peer); err != nil {
+	if err := s.checkGateway(now, class, peer); err != nil {
 		return who, err
 	}
 	who.Node = nodeIn(peer)

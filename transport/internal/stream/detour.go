@@ -3,7 +3,6 @@ package stream
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -81,7 +80,7 @@ func (p *peer) connectThrough(gateway, name string, version byte) (*conn, error)
 }
 
 // identify tells who has sent a hello. A gateway's name there counts like one in TLS, which may have to be the name that
-// the agents of this datacenter ask for too.
+// the agents of concord.7 ask for too.
 func (t *Transport) identify(h *hello, peer tls.ConnectionState) (transport.Identity, error) {
 	if names, ok := t.cfg.TLS.(gatewayNames); ok && names.ThroughGateway(string(h.to)) {
 		peer.ServerName = string(h.to)
@@ -126,19 +125,10 @@ func timedOut(err error) bool {
 	return errors.As(err, &e) && e.Timeout()
 }
 
-// askingFor returns settings that ask for a name. The peer still has to have the certificate of a server of its
+// askingFor returns settings that ask for a name. They still verify the certificate of a server of the peer's
 // datacenter, which need not have that name.
 func askingFor(name string, usual *tls.Config) *tls.Config {
 	c := usual.Clone()
-	c.ServerName, c.InsecureSkipVerify = name, true // VerifyConnection takes its place
-	c.VerifyConnection = func(peer tls.ConnectionState) error {
-		between := x509.NewCertPool()
-		for _, cert := range peer.PeerCertificates[1:] { // a client always gets one
-			between.AddCert(cert)
-		}
-		_, err := peer.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: usual.RootCAs, Intermediates: between,
-			DNSName: usual.ServerName})
-		return err
-	}
+	c.ServerName = name
 	return c
 }

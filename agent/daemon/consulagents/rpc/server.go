@@ -163,7 +163,9 @@ func (s *Server) shakeHands(p *peer, secure *tls.Config) error {
 	if err := c.Handshake(); err != nil {
 		return fmt.Errorf("TLS: %w", err)
 	}
-	who, err := s.cfg.Certs.Identify(transport.RPC, c.ConnectionState())
+	state := c.ConnectionState()
+	state.ServerName = "" // no gateway routes by it, because this connection has not begun with TLS
+	who, err := s.cfg.Certs.Identify(transport.RPC, state)
 	p.conn, p.node = c, who.Node
 	return err
 }
