@@ -16,8 +16,10 @@ func (c *checkers) cleansUp(leader *Host, id raft.ID) {
 	if c.w.Now() < c.settingsChanged+100*ms { // the store has new ones a moment before the node hears of them
 		settings = autopilot.Config{CleanupDeadServers: true, MinQuorum: 1}
 	}
+	// The default minimum yields to a leave, which gossip forgets after a prune.
 	failed := func(m swim.Member) bool { return m.ID == string(id) && m.State == swim.StateDead }
-	if !slices.ContainsFunc(leader.node.Members(), failed) { // it may have left
+	left := func(m swim.Member) bool { return m.State == swim.StateLeft && st.Config.HasVoter(raft.ID(m.ID)) }
+	if members := leader.node.Members(); !slices.ContainsFunc(members, failed) || slices.ContainsFunc(members, left) {
 		settings.MinQuorum = max(1, settings.MinQuorum)
 	}
 	c.w.cover("autopilot removes a server")

@@ -225,7 +225,7 @@ func (a *Autopilot) removeReplaced(_ time.Duration, cfg Config, in *Input) (Deci
 	return removal(m, a.servers[m.ID]), true
 }
 
-// dispensable lists the dead voters of which one may be removed.
+// dispensable lists the dead voters, if one of them may be removed.
 func (a *Autopilot) dispensable(cfg Config, in *Input) []raft.Server {
 	var dead []raft.Server
 	for _, m := range in.Config.Servers {
@@ -233,13 +233,15 @@ func (a *Autopilot) dispensable(cfg Config, in *Input) []raft.Server {
 			dead = append(dead, m)
 		}
 	}
-	return slices.DeleteFunc(dead, func(m raft.Server) bool {
-		rules := cfg
-		if a.servers[m.ID].liveness == Left { // it does not return, so only an explicit minimum keeps it
-			rules.MinQuorum = max(1, cfg.MinQuorum)
-		}
-		return m.ID == in.Leader || !rules.MayRemoveVoter(in.Config.Voters(), len(dead))
-	})
+	// An operator shrinks the cluster. A voter that has left may still answer, until a dead voter is out of its way.
+	left := func(f Facts) bool { return f.Liveness == Left && in.Config.HasVoter(raft.ID(f.ID)) }
+	if slices.ContainsFunc(in.Facts, left) {
+		cfg.MinQuorum = max(1, cfg.MinQuorum)
+	}
+	if !cfg.MayRemoveVoter(in.Config.Voters(), len(dead)) {
+		return nil
+	}
+	return slices.DeleteFunc(dead, func(m raft.Server) bool { return m.ID == in.Leader })
 }
 
 // DefaultMinQuorum is what a Config.MinQuorum of 0 stands for. Two voters need the same quorum as three, so a removal

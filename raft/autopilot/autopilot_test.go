@@ -161,6 +161,15 @@ func TestWhoLeftIsRemovedAtOnce(t *testing.T) {
 	require.Equal(t, raft.RemoveServer, d.Change.Type)
 }
 
+func TestADeadVoterDoesNotHoldUpALeave(t *testing.T) {
+	t.Parallel()
+	a, input := autopilot.New(), in("ABC", "b")
+	input.Facts[2].Liveness, input.Facts[2].Answers = autopilot.Left, true
+	a.Look(0, config(), input)
+	d, _ := a.Step(time.Minute, config(), input)
+	require.EqualValues(t, "b", d.Change.Server.ID)
+}
+
 func TestHealthReport(t *testing.T) {
 	t.Parallel()
 	a := autopilot.New()

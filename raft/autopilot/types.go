@@ -15,8 +15,8 @@ type Config struct {
 	LastContactThreshold time.Duration
 	// MaxTrailingLogs is by how many entries a healthy server may trail the leader.
 	MaxTrailingLogs uint64
-	// MinQuorum is the least number of voters that removing dead servers may leave. 0 means DefaultMinQuorum for
-	// failed servers, and no minimum for servers that have left.
+	// MinQuorum is the least number of voters that removing dead servers may leave. 0 means DefaultMinQuorum, or no
+	// minimum while a voter has left.
 	MinQuorum uint
 	// ServerStabilizationTime is how long a server must have been healthy before it is promoted.
 	ServerStabilizationTime time.Duration
