@@ -108,7 +108,7 @@ func (f *envoyFlags) gatewayFlags(fs *flag.FlagSet) {
 	fs.Var(&f.binds, "bind-address", "With -register: address to listen on, as NAME=IP:PORT. Can be repeated. "+
 		"Ingress and API gateways take the ports from their config entry.")
 	fs.StringVar(&f.reap, "deregister-after-critical", "6h",
-		"Deregister the gateway after its check has been critical for this long.")
+		"Deregister the gateway after its check has been critical for this long. An API gateway gets no check.")
 	fs.BoolVar(&f.exposeServers, "expose-servers", false, exposeHelp+" It needs -register.")
 }
 
@@ -346,49 +346,6 @@ func (f *envoyFlags) lookUp(c *call, secure bool) (string, error) {
 
 // gatewayPort is where gateways listen if nobody says otherwise.
 const gatewayPort = 8443
-
-// enroll registers a gateway.
-func (f *envoyFlags) enroll(c *call, kind string) error {
-	name := cmp.Or(f.service, kind)
-	f.id = cmp.Or(f.id, name)
-	lan, err := gatewayAddress(f.lan)
-	if err != nil {
-		return err
-	}
-	tagged, config := map[string]catalog.ServiceAddress{}, map[string]any{}
-	if lan.Address != "" {
-		tagged["lan"] = lan
-	}
-	if f.wan != "" {
-		if tagged["wan"], err = gatewayAddress(f.wan); err != nil {
-			return err
-		}
-	}
-	if len(f.binds) > 0 {
-		binds := map[string]any{}
-		for _, b := range f.binds {
-			name, address, _ := strings.Cut(b, "=")
-			at, err := gatewayAddress(address)
-			if err != nil || address == "" {
-				return fmt.Errorf("-bind-address %q: use the format NAME=IP:PORT", b)
-			}
-			binds[name] = at
-		}
-		config = map[string]any{"envoy_gateway_no_default_bind": true, "envoy_gateway_bind_addresses": binds}
-	}
-	body := map[string]any{"Kind": kind, "Name": name, "ID": f.id, "Address": lan.Address, "Port": lan.Port,
-		"TaggedAddresses": tagged, "Proxy": map[string]any{"Config": config}, "Check": map[string]any{
-			"Name": kind + " listening", "TCP": listens(lan.Address, lan.Port)["TCP"], "Interval": "10s",
-			"DeregisterCriticalServiceAfter": f.reap}}
-	body["Meta"] = gatewayMeta(f.exposeServers)
-	if err := c.api.Put("/v1/agent/service/register", nil, body); err != nil {
-		return fmt.Errorf("Error registering service %q: %w", name, err)
-	}
-	if !f.bootstrap {
-		c.ui.Output("Registered service: " + name)
-	}
-	return nil
-}
 
 const exposeHelp = "Expose this datacenter's servers to other datacenters through the mesh gateway."
 

@@ -241,7 +241,8 @@ func (s *Stream) respond(sub *subscription, now time.Duration, removals bool) *R
 	if !removals {
 		removed = nil
 	}
-	if len(changed)+len(removed) == 0 {
+	// Envoy opens no port, not even that of its probe, until it has had a response for its clusters and its listeners.
+	if awaited := sub.all && sub.last == "" && len(all)+len(sub.has) == 0; len(changed)+len(removed) == 0 && !awaited {
 		sub.most = 0
 		return nil
 	}
