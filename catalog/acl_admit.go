@@ -33,7 +33,7 @@ func Admit(rights *Rights, now time.Time, q Query) error {
 func isPublic(q Query) bool {
 	switch q := q.(type) {
 	case *FindQuery:
-		return !q.Explain // the client's token need not count for what follows
+		return !q.Explain && q.Below == "" // the client's token need not count for what follows
 	case *RootsQuery:
 		return true
 	}

@@ -13,10 +13,15 @@ import (
 // cannot be watched. A client finds only the owners that it may read.
 type AddressQuery struct {
 	Address string
+	Below   string // asks for a node whose name is below this name instead: see ListBelow
 	viewer
 }
 
-func (q *AddressQuery) Fields(c *field.Coder) { c.String(&q.Address) }
+func (q *AddressQuery) Fields(c *field.Coder) {
+	c.String(&q.Address)
+	c.Rare()
+	c.String(&q.Below)
+}
 
 func (*AddressQuery) topics() []Topic { return nil }
 func (*AddressQuery) effort() Effort  { return Light }
@@ -37,6 +42,9 @@ func (*AddressQuery) redact(s *redactor, v any) any {
 }
 
 func (q *AddressQuery) run(r *reader) Answer {
+	if list := ListBelow(q); list != nil {
+		return FirstBelow(q, list.run(r))
+	}
 	found, hidden := r.byAddress(q)
 	a := r.answer(q, found)
 	a.Filtered = hidden && found == nil

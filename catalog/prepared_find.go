@@ -119,12 +119,16 @@ type FindQuery struct {
 	Name string
 	// Explain tells that the client wants to see the query, and not only to run it.
 	Explain bool
+	Below   string // asks for a query whose name is below this name instead: see ListBelow
+	viewer
 }
 
 func (q *FindQuery) Fields(c *field.Coder) {
 	c.String(&q.Name)
 	c.Rare()
 	c.Bool(&q.Explain)
+	c.Rare()
+	c.String(&q.Below)
 }
 
 func (*FindQuery) topics() []Topic { return []Topic{{Kind: TopicQueries}} }
@@ -134,6 +138,9 @@ func (*FindQuery) effort() Effort  { return Light }
 func (*FindQuery) redact(s *redactor, v any) any { return s.known(v.([]*PreparedQuery)) }
 
 func (q *FindQuery) run(r *reader) Answer {
+	if list := ListBelow(q); list != nil {
+		return FirstBelow(q, list.run(r))
+	}
 	list := []*PreparedQuery{}
 	if found := r.queryFor(q.Name); found != nil {
 		list = append(list, found)

@@ -17,7 +17,6 @@ import (
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/sys/loopback/loopbacktest"
-	"concord/internal/test/known"
 	"concord/transport/network"
 )
 
@@ -63,6 +62,11 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 		}
 		return answer((*catalog.NodeServices)(nil))
 	case *catalog.AddressQuery:
+		for _, i := range f.services["web"] {
+			if catalog.IsBelow(i.Node.Node, q.Below) {
+				return answer(&catalog.NodeServices{Node: i.Node})
+			}
+		}
 		switch q.Address {
 		case "10.9.9.9":
 			return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader"}
@@ -79,6 +83,9 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	case *catalog.ChainQuery:
 		return answer(&catalog.CompiledChain{Text: `{"AutoVirtualIPs":["240.0.0.1"],"PortVirtualIPs":{"a":"240.0.0.2"}}`})
 	case *catalog.FindQuery:
+		if q.Below != "" {
+			return answer(catalog.FirstBelow(q, catalog.Answer{Value: preparedQueries("a.b")}).Value)
+		}
 		return answer(preparedQueries(q.Name))
 	case *catalog.PeerQuery:
 		return f.Do(context.Background(), &wire.Request{Read: &wire.Read{Query: q.Query}})
@@ -278,10 +285,13 @@ func TestNameAboveADottedNodeExists(t *testing.T) {
 	t.Parallel()
 	addr, _ := startWith(t, Config{}, map[string][]*catalog.CheckServiceNode{"web": {on("a.b", "10.0.0.5")}})
 	require.Len(t, ask(t, addr, "udp", "a.b.node.consul.", dns.TypeA, 0).Answer, 1)
-	above := ask(t, addr, "udp", "b.node.consul.", dns.TypeA, 0)
-	known.Bug(t, "dotted-name-has-no-parent", `actual : "NXDOMAIN"`, func(t require.TestingT) {
-		require.Equal(t, "NOERROR", dns.RcodeToString[above.Rcode])
-	})
+	for name, rcode := range map[string]int{"b.node": 0, "B.node.dc1": 0, "a.node": dns.RcodeNameError, "b.query": 0,
+		"_tcp.query": 0, "b._tcp.query": 0, "a.query": dns.RcodeNameError} {
+		r := ask(t, addr, "udp", name+".consul.", dns.TypeA, 0)
+		require.Equal(t, rcode, r.Rcode, name)
+		require.Empty(t, r.Answer, name)
+		require.Len(t, r.Ns, 1, name)
+	}
 }
 
 // Resolvers with a stub zone send their questions to the servers that the domain names.

@@ -21,13 +21,14 @@ func (q *query) node(labels []string) {
 	if !slices.Contains([]uint16{dns.TypeA, dns.TypeAAAA, dns.TypeANY, dns.TypeTXT}, q.kind) {
 		return // no node has such records, so Consul does not look whether this one exists
 	}
-	value, ok := q.read(&catalog.NodeServicesQuery{Node: strings.Join(labels, ".")})
+	name := strings.Join(labels, ".")
+	value, ok := q.read(&catalog.NodeServicesQuery{Node: name})
 	if !ok {
 		return
 	}
 	found := value.(*catalog.NodeServices)
 	if found == nil || found.Node == nil {
-		q.missing()
+		q.missingNode(name)
 		return
 	}
 	if addr := q.nodeAddress(found.Node, q.kind); q.kind == dns.TypeANY && isIP(addr) {

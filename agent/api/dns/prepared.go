@@ -30,7 +30,7 @@ func (q *query) prepared(labels []string) {
 		return
 	}
 	if err != nil || len(found.Nodes) == 0 {
-		q.missing()
+		q.missingQuery(labels)
 		return
 	}
 	q.dc, q.peer = found.Datacenter, found.PeerName // the names of its nodes say so

@@ -342,6 +342,13 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 	if q, ok := q.(*catalog.SinceQuery); ok {
 		return m.readSince(q)
 	}
+	if list := catalog.ListBelow(q); list != nil {
+		answer, applied, err := m.Read(list)
+		if err == nil {
+			answer = catalog.FirstBelow(q, answer)
+		}
+		return answer, applied, err
+	}
 	if view, _ := catalog.PageOf(q); view != "" {
 		return unversioned(m.readList(nil, time.Time{}, q))
 	}
