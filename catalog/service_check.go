@@ -27,14 +27,7 @@ const (
 	SerfFailedOutput = "Agent not live or unreachable"
 	// SerfForeignNotes marks the node of one of Consul's own agents. It is stored, so it must not change.
 	SerfForeignNotes = "The agent of this node is Consul's"
-	// SerfSwitchedNotes marks a node that has not failed since Concord's agent replaced Consul's. It is stored, too.
-	SerfSwitchedNotes = "The agent of this node has replaced Consul's"
 )
-
-// AliveSince tells whether a node's serfHealth has certainly been passing ever since an index.
-func (h *HealthCheck) AliveSince(index uint64) bool {
-	return h.Status == HealthPassing && (h.ModifyIndex <= max(index, h.CreateIndex) || h.Notes == SerfSwitchedNotes)
-}
 
 // MarksForeign tells whether a check says that the agent of its node is one of Consul's. It may be nil.
 func (h *HealthCheck) MarksForeign() bool {

@@ -28,8 +28,8 @@ import (
 //     7 if its host is gone, 10 if it hangs, 12 if only its agent stays down, and 50 if its host is cut off.
 //   - drained stays out: once the instances of a node that is drained or fails are out, no entry of the log makes them
 //     healthy.
-//   - starts leave no gap: no entry takes a fit instance out of healthy results, except by gap-after-old-failure of
-//     docs/known-bugs.md. This check is off in a run with any other kind of fault.
+//   - starts leave no gap: no entry takes a fit instance out of healthy results. This check is off in a run with any
+//     other kind of fault.
 //   - live is healthy, which turnoverSuite shares: a fit instance is served within 50 seconds.
 var startsSuite = &suite{
 	key:       "starts",

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"concord/catalog"
@@ -49,16 +48,8 @@ func (x *evidenceChecker) checkInstances(uint64, catalog.Command) {
 			x.w.fail("starts leave no gap", "the instance on %s is no longer healthy, though it is fit", a.host.name)
 		}
 		a.barred = !anyServed && (a.defect == drained || a.defect == nodeFails)
-		a.sound = served && a.defect == fit && x.w.Now() >= a.settledAt && a.keepsStatuses()
+		a.sound = served && a.defect == fit && x.w.Now() >= a.settledAt
 	}
-}
-
-// keepsStatuses is false if the node has failed since a check last changed: see the known bug gap-after-old-failure.
-func (x *appHost) keepsStatuses() bool {
-	checks := readNow[[]*catalog.HealthCheck](x.w.checks.spare.machine, &catalog.NodeChecksQuery{Node: x.host.name})
-	i := slices.IndexFunc(checks, func(c *catalog.HealthCheck) bool { return c.CheckID == catalog.SerfCheckID })
-	return i >= 0 &&
-		!slices.ContainsFunc(checks, func(c *catalog.HealthCheck) bool { return !checks[i].AliveSince(c.ModifyIndex) })
 }
 
 // onlyStarts reports whether the run has no other kind of fault, which could make a fit instance fail.

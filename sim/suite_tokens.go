@@ -22,8 +22,8 @@ import (
 // unknown tokens. An operator hands out new tokens later, so no token becomes valid again.
 //
 // Checks, of which the first three must hold within 4 seconds, or 20 after an election, a restart or a failed write:
-//   - failing instances: an instance that is critical at its agent leaves healthy responses, if any of its tokens or
-//     the agent's token is valid.
+//   - failing instances: an instance that is critical at its agent leaves healthy responses, whatever tokens
+//     are left.
 //   - valid tokens: a registration, a status or a deregistration reaches the catalog if its own token is valid.
 //   - denied tokens: if no token is left for a failing instance, the agent reports its own token as denied.
 //   - revoked tokens: a service that was registered with a dead token never reaches the catalog.
@@ -37,7 +37,7 @@ var tokensSuite = &suite{
 	knobs: []func(*Options){func(o *Options) { o.ACLs, o.Tokens = false, false }},
 	promises: map[string]promise{
 		"failing instances": {Liveness, "An instance that is critical at its agent soon leaves healthy responses, " +
-			"if the agent has any token that may mark or remove it."},
+			"even if the agent has no valid token."},
 		"valid tokens": {Liveness,
 			"A change at an agent soon reaches the catalog if its own token is valid, whatever happens to other tokens."},
 		"denied tokens":  {Liveness, "An agent with no token left for a failing instance reports its own as denied."},

@@ -112,7 +112,7 @@ func (x *tokenHost) owed() (debts []string) {
 }
 
 // owedForFailure is the debt for an instance that is critical at its agent, and healthy in the catalog. Each of the
-// tokens here may mark or remove it.
+// tokens here may mark or remove it, and without a valid token the leader marks it.
 func (x *tokenHost) owedForFailure(s *local.Service, checks []local.Check, fails bool) []string {
 	a := x.host.node.Agent()
 	tokens := []string{x.tokenOf(s), a.Tokens().Agent, a.Tokens().Default, a.Tokens().Configured}
@@ -135,7 +135,7 @@ func (x *tokenHost) owedForFailure(s *local.Service, checks []local.Check, fails
 		!slices.ContainsFunc(a.Denials(), func(d local.Denial) bool { return d.Role == local.RoleAgent }) {
 		return []string{debtReport + "the agent's, which could remove " + s.Service.ID}
 	}
-	return nil
+	return []string{debtFailing + s.Service.ID}
 }
 
 func (x *tokenHost) owedForChecks(node *catalog.NodeServices, checks []local.Check) (debts []string) {

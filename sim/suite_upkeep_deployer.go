@@ -55,7 +55,9 @@ func (x *deployer) deploy(now time.Duration, a *local.State) error {
 	_, hasApp := a.Service(app)
 	before, hasCheck := a.Check(check.ID)
 	keepsStatus := func(err error) error {
-		if now, _ := a.Check(check.ID); hasCheck && err == nil && now.Check.Status != before.Check.Status {
+		now, _ := a.Check(check.ID)
+		leavesFailure := before.Check.Status == catalog.HealthCritical && now.Check.ServiceID != before.Check.ServiceID
+		if hasCheck && err == nil && !leavesFailure && now.Check.Status != before.Check.Status {
 			x.w.fail("kept status", "a new registration at %s has made the check %s %s, which was %s", x.host.name, check.ID,
 				now.Check.Status, before.Check.Status)
 		}

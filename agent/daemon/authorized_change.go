@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"concord/agent/node/local"
@@ -205,11 +206,20 @@ func (c authorizedChange) RemoveCheck(id string) error {
 	return c.state.RemoveCheck(c.now, id)
 }
 
+// SetTTL updates each check that a heartbeat may mean, and that the client may write. Only the first of these checks gets a
+// failure, because the other checks may belong to healthy instances.
 func (c authorizedChange) SetTTL(id, status, output string) error {
-	if err := c.needCheck(id); err != nil {
-		return err
+	targets := c.state.HeartbeatTargets(id)
+	denied := c.needCheck(targets[0])
+	if targets = slices.DeleteFunc(targets, func(id string) bool { return c.needCheck(id) != nil }); len(targets) == 0 {
+		return denied
 	}
-	return c.state.SetTTL(c.now, id, status, output)
+	for _, id := range targets {
+		if err := c.state.SetTTL(c.now, id, status, output); err != nil || status == catalog.HealthCritical {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c authorizedChange) Maintenance(id string, on bool, reason string) error {

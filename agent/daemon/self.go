@@ -192,22 +192,18 @@ func localStats(s *local.State) map[string]string {
 	} else if lost {
 		stats["address_lost"] = "served"
 	}
-	if taken := s.TakenChecks(); taken != nil {
+	if taken := s.SharedHeartbeats(); taken != nil {
 		stats["checks_taken"] = describeTaken(taken)
 	}
 	return stats
 }
 
-// describeTaken tells the doctor which services have lost their last check. The log has all.
-func describeTaken(taken []local.TakenCheck) string {
+// describeTaken tells the doctor which TTL checks get the heartbeats of another check.
+func describeTaken(taken []local.CheckDefinition) string {
 	const most = 5
 	var parts []string
-	for _, t := range taken[:min(len(taken), most)] {
-		to := "the node"
-		if t.To != "" {
-			to = fmt.Sprintf("%.100q", t.To)
-		}
-		parts = append(parts, fmt.Sprintf("%.100q has lost the check %.100q to %s", t.From, t.Check, to))
+	for _, c := range taken[:min(len(taken), most)] {
+		parts = append(parts, fmt.Sprintf("the TTL check %.200q shares its heartbeats", c.ID))
 	}
 	if len(taken) > most {
 		parts = append(parts, fmt.Sprintf("and %d more", len(taken)-most))

@@ -8,20 +8,19 @@ import (
 
 	"concord/agent/node/local"
 	"concord/catalog"
-	"concord/internal/test/known"
 )
 
-// The catalog's indexes show that the node has failed since its check was written, but not that this was long ago.
+// The node has failed and recovered since its check was last written.
 func TestQuickRestartLongAfterAFailureLeavesNoGap(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)
 	h := c.hosts[1]
-	restartWith := func(initial string) (status string) {
+	restart := func() (status string) {
 		h.crash()
 		h.restart()
 		h.WithAgent(func(now time.Duration, a *local.State) {
 			require.NoError(t, a.AddCheck(now,
-				local.CheckDefinition{Name: "app", TCP: "localhost:80", Interval: time.Minute, Status: initial}))
+				local.CheckDefinition{Name: "app", TCP: "localhost:80", Interval: time.Minute}))
 		})
 		h.Drain()
 		c.pass(3 * time.Second)
@@ -33,17 +32,13 @@ func TestQuickRestartLongAfterAFailureLeavesNoGap(t *testing.T) {
 		c.pass(3 * time.Second)
 		return status
 	}
-	restartWith("")
-	require.Equal(t, catalog.HealthPassing, restartWith(""), "before any failure")
+	restart()
+	require.Equal(t, catalog.HealthPassing, restart(), "before any failure")
 
 	h.paused = true
 	c.until("it has failed", func() bool { return len(c.passing()) == 1 })
 	h.resume()
 	c.pass(time.Minute)
 	require.Len(t, c.passing(), 2)
-	require.Equal(t, catalog.HealthPassing, restartWith(catalog.HealthPassing), "with the remedy")
-	status := restartWith("")
-	known.Bug(t, "gap-after-old-failure", `actual : "critical"`, func(t require.TestingT) {
-		require.Equal(t, catalog.HealthPassing, status)
-	})
+	require.Equal(t, catalog.HealthPassing, restart())
 }

@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"concord/agent/node/local"
 	"concord/agent/wire"
 	"concord/catalog"
+	"concord/swim"
 )
 
 // drainAgent carries out the local agent's output, and tells whether there was any.
@@ -19,6 +21,9 @@ func (n *Node) drainAgent() bool {
 	if out.Address != nil {
 		text, _ := json.Marshal(out.Address) // never fails
 		n.env.Save(SavedAddress, text)
+	}
+	if out.StrandedChanged {
+		n.advertiseStranded()
 	}
 	for _, l := range out.Logs {
 		n.log(agentLevels[l.Level], "agent", l.Message, l.Args...)
@@ -33,7 +38,28 @@ func (n *Node) drainAgent() bool {
 			n.syncQueries(op, local.Reply{}, op.Queries)
 		}
 	}
-	return len(out.Requests) > 0
+	return len(out.Requests) > 0 || out.StrandedChanged
+}
+
+// tagStranded has an agent's local.Stranded. It leaves spareTagRoom bytes for the tags that are set later.
+const (
+	tagStranded  = "stranded"
+	spareTagRoom = 64
+)
+
+// advertiseStranded tells the leader what no token may tell the catalog.
+func (n *Node) advertiseStranded() {
+	tags := maps.Clone(n.lan.Local().Tags)
+	before := tags[tagStranded]
+	tags[tagStranded] = ""
+	stranded, leftOut := n.local.Stranded(swim.MaxTags - spareTagRoom - swim.TagsSize(tags))
+	if tags[tagStranded] = string(stranded); stranded == "" {
+		delete(tags, tagStranded)
+	}
+	if err := n.lan.SetTags(n.now, tags); err != nil && !errors.Is(err, swim.ErrLeft) || leftOut > 0 && string(stranded) != before {
+		n.log(Error, "agent", "Failing services may still get traffic, because no token may report them, and gossip has no "+
+			"room for more: replace the agent's token with 'acl set-agent-token agent'", "services", leftOut)
+	}
 }
 
 var agentLevels = map[local.Level]Level{local.LevelDebug: Debug, local.LevelInfo: Info, local.LevelWarn: Warn,

@@ -147,7 +147,6 @@ func TestHostChangesItsAgent(t *testing.T) {
 		c.hear(m)
 		stays(30 * time.Second)
 		require.False(t, c.check(m.Name).MarksForeign())
-		require.True(t, c.check(m.Name).AliveSince(1), "its checks may keep their status")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/agent/node/duty"
+	"concord/agent/node/local"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/swim"
@@ -78,7 +79,8 @@ func (h dutyHost) ReportTwin(first, second swim.Member) {
 
 func (h dutyHost) Describe(m swim.Member) duty.Agent {
 	role := m.Tags[tagRole]
-	a := duty.Agent{Server: role == roleServer, Client: role == roleClient, Version: Release(m.Tags[tagBuild])}
+	a := duty.Agent{Server: role == roleServer, Client: role == roleClient, Version: Release(m.Tags[tagBuild]),
+		Stranded: local.Stranded(m.Tags[tagStranded])}
 	if info, ok := h.s.n.cfg.serverOf(m); ok {
 		a.Service = consulService(info)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/agent/node/local"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/swim"
@@ -37,6 +38,7 @@ type Roster interface {
 type Agent struct {
 	Server, Client bool
 	Version        string
+	Stranded       local.Stranded
 	Service        *catalog.NodeService // the service "consul", if it is a server of this datacenter
 }
 
@@ -59,6 +61,8 @@ type Reconciler struct {
 	back    comebacks
 	marks   marks
 	foreign foreignRecords
+	// strandedAt is when a pass looks for checks of stranded services, even if no member names such a service.
+	strandedAt time.Duration
 }
 
 const (
@@ -235,7 +239,9 @@ func (r *Reconciler) members(l Leadership, reg memberRecords) {
 	r.expect(l, unknown, matches, reg)
 	r.foreignGone(l, gone, reg)
 	r.freeNames(l, waiting, reg)
-	r.liveMembers(l, slices.DeleteFunc(matches, func(m poolMember) bool { return !m.State.IsLive() }), reg)
+	live := slices.DeleteFunc(matches, func(m poolMember) bool { return !m.State.IsLive() })
+	r.liveMembers(l, live, reg)
+	r.reviewStranded(l, live, reg)
 }
 
 // liveMembers registers live members. Of two with one ID, the one that the catalog has keeps it.
@@ -311,9 +317,6 @@ func (r *Reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register
 	cmd.SkipNodeUpdate = known || node == nil
 	same := known && check != nil && check.Node == m.Name && check.Status == catalog.HealthPassing &&
 		!check.MarksForeign() && check.Output != unconfirmedOutput
-	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
-		cmd.Check.Notes = catalog.SerfSwitchedNotes
-	}
 	if cmd.Service = agent.Service; cmd.Service != nil {
 		have := reg.servers[fold(m.Name)]
 		same = same && have != nil && have.ServicePort == cmd.Service.Port && maps.Equal(have.ServiceMeta, cmd.Service.Meta)

@@ -76,16 +76,18 @@ func (f *flight) choose(a *attempts, tokens []string) (ok bool) {
 
 // carry adds a check to a write. The history ignores a change of only its output.
 func (f *flight) carry(c *check) {
-	f.checks = append(f.checks, c.record)
+	f.checks, c.news = append(f.checks, c.record), false
 	f.unattributed = f.unattributed || c.stored != c.record.Status && f.token != c.caller
 }
 
 func (l *State) serviceRemoval(f *flight, s *service) catalog.Command {
 	tokens := l.tokensToRemove(f.group.id, l.members[f.group.id]...)
-	if own, _ := l.serviceToken(s); l.claims.has(groupService, f.group.id) {
+	claimed := l.claims.has(groupService, f.group.id)
+	if own, _ := l.serviceToken(s); claimed {
 		tokens = []string{own}
 	}
 	if !f.choose(&s.removal, tokens) {
+		l.strand(s, !claimed && s.def.ID != "") // any other record may be another client's
 		return nil
 	}
 	f.definitions = l.definitions(f.group.id)

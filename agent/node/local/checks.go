@@ -20,6 +20,7 @@ func (l *State) AddCheck(now time.Duration, def CheckDefinition) error {
 	if _, ok := l.serviceToChange(def.ServiceID); def.ServiceID != "" && !ok {
 		return missingService(def.ServiceID)
 	}
+	def = l.named(def)
 	l.putCheck(def, false, false)
 	l.noteRegistration(keyOf(def.ID))
 	l.persistCheck(keyOf(def.ID))
@@ -81,7 +82,7 @@ func (l *State) prepareCheck(def CheckDefinition, fromConfig bool) (CheckDefinit
 // putCheck makes a prepared check part of the local state.
 func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	l.release(func(held CheckDefinition) bool { return held.ID == def.ID })
-	if !l.placeCheck(standbyCheck{def, bundled, fromConfig}) {
+	if l.renameHolder(&def); !l.placeCheck(standbyCheck{def, bundled, fromConfig}) {
 		return
 	}
 	var svc *catalog.NodeService
@@ -97,9 +98,8 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		record.Type = "" // as in Consul
 	}
 	id := keyOf(def.ID)
-	c, before := l.checks[id], l.predecessorOf(id)
+	c, before := l.checks[id], l.predecessorFor(&def)
 	l.noteDefinition(groupCheck, id, c == nil, trustsCheck(&record, fromConfig || def.ofAgent))
-	l.noteTaken(id, record.ServiceID)
 	if c != nil {
 		l.moveTo(c, record.ServiceID)
 	}
@@ -111,7 +111,9 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		l.leaveService(c)
 		*c = check{flight: c.flight, move: c.move}
 	default:
-		l.leaveService(c)
+		if l.leaveService(c); before == nil {
+			c.progress = progress{untried: true}
+		}
 		if c.bundled && c.record.ServiceID != "" && (!bundled || keyOf(c.record.ServiceID) != keyOf(record.ServiceID)) {
 			l.persistService(keyOf(c.record.ServiceID))
 		}
@@ -148,6 +150,9 @@ func (l *State) startCheck(c *check) {
 	l.timers.clear(ttl)
 	l.timers.clear(alias)
 	l.forgetAlias(id)
+	if delete(l.sharing, id); c.def.SharesHeartbeats {
+		l.sharing[id] = struct{}{}
+	}
 	switch c.def.Kind() {
 	case KindTTL:
 		l.timers.set(ttl, l.now+c.def.TTL)
@@ -218,6 +223,7 @@ func (l *State) dropCheck(id key) {
 		l.timers.clear(timerKey{kind, c.timers()})
 	}
 	l.forgetAlias(id)
+	delete(l.sharing, id)
 	l.runnersDirty[id] = struct{}{}
 	c.deleted, c.inSync, c.deferred, c.attempts = true, false, false, attempts{caller: l.sync.await.caller}
 	l.enqueue(c.group())
@@ -292,14 +298,14 @@ func (l *State) setStatus(c *check, status, output string) {
 }
 
 // putStatus gives a check a state. If only the output changed, it does not write at once. Otherwise a check whose
-// output differs each time would keep the servers busy. The first failure of a check that counts as critical from the
-// start is news: it has the reason.
+// output differs each time would keep the servers busy. A check's first result is news, and so is the first failure
+// of a check that counts as critical from the start: it has the reason.
 func (l *State) putStatus(c *check, status, output string) {
 	if l.cfg.DiscardOutput {
 		output = ""
 	}
-	c.untried = false
-	fails := status == catalog.HealthCritical && !c.critical
+	news := !c.reported || status == catalog.HealthCritical && !c.critical
+	c.untried, c.reported = false, true
 	l.noteCritical(c, status)
 	if c.record.Status == status && c.record.Output == output {
 		return
@@ -310,7 +316,7 @@ func (l *State) putStatus(c *check, status, output string) {
 	}
 	c.record.Status, c.record.Output = status, output
 	l.aliasesStale = true
-	if onlyOutput && !fails && c.inSync && l.cfg.CheckUpdateInterval > 0 {
+	if c.news = c.news || news; onlyOutput && !news && c.inSync && l.cfg.CheckUpdateInterval > 0 {
 		l.deferOutput(c)
 		return
 	}

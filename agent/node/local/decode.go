@@ -220,7 +220,7 @@ func (d *decoder) check(path string, m map[string]any, inService bool) CheckDefi
 	var scriptArgs []string
 	var secure *bool
 	to := members{
-		"checkid": &checkID, "scriptargs": &scriptArgs, "token": &secret, "tcpfallback": nil,
+		"checkid": &checkID, "scriptargs": &scriptArgs, "token": &secret, "tcpfallback": nil, "sharesheartbeats": nil,
 		"h2pingusetls": member(func(at string, v any) {
 			secure = new(bool)
 			d.value(secure, at, v)

@@ -81,6 +81,9 @@ type CheckDefinition struct {
 	// Token is the catalog.Fingerprint of the ACL token that registers the check; empty: the service's, or one of Tokens.
 	Token []byte `json:",omitempty"`
 
+	// SharesHeartbeats tells that a renamed TTL check also gets the heartbeats for its former ID. It is no key.
+	SharesHeartbeats bool `json:",omitempty"`
+
 	// TCPFallback is dialled if TCP fails. It is no key: only the agent sets it, for a runner.
 	TCPFallback string `json:"-"`
 

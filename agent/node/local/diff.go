@@ -83,7 +83,7 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 	}
 	for _, id := range sortedKeys(l.services) {
 		s, there := l.services[id], stored[id]
-		s.denied, s.removal, s.absent, s.stranded = nil, attempts{caller: s.removal.caller}, false, false
+		s.denied, s.removal, s.absent = nil, attempts{caller: s.removal.caller}, false
 		switch {
 		case s.deleted: // also if it is not in the answer, where ACLs may hide it
 		case there == nil: // if the agent could not look, it must not overwrite tags that others may have changed
@@ -112,7 +112,7 @@ func (l *State) compareChecks(list []*catalog.HealthCheck) {
 		l.endClaim(groupCheck, id)
 		if l.cfg.Server && r.ServiceID == catalog.ConsulServiceID {
 			l.sync.serverChecks = append(l.sync.serverChecks, id)
-		} else if l.checks[id] == nil && id != serfKey {
+		} else if l.checks[id] == nil && id != serfKey && !IsStrandedCheck(r) {
 			ghost := &check{record: *r, deleted: true}
 			l.checks[id] = ghost
 			l.joinService(ghost)
@@ -157,7 +157,7 @@ func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
 	case sameCheck(&c.record, stored):
 		l.settleOutput(c)
 		c.inSync = true
-	case sameButOutput(&c.record, stored) && l.cfg.CheckUpdateInterval > 0:
+	case sameButOutput(&c.record, stored) && !c.news && l.cfg.CheckUpdateInterval > 0:
 		c.inSync = true
 		l.deferOutput(c)
 	default:

@@ -16,8 +16,8 @@ import (
 func TestTheHistoryGetsAWholeCheckOrNone(t *testing.T) {
 	t.Parallel()
 	// The catalog has the first three. The container means nothing without Args, and a new client has its own token.
-	// No registration has the last two.
-	unsent := []string{"Name", "Notes", "ServiceID", "DockerContainerID", "Token", "TCPFallback", "ofAgent"}
+	// No registration has the last three.
+	unsent := []string{"Name", "Notes", "ServiceID", "DockerContainerID", "Token", "SharesHeartbeats", "TCPFallback", "ofAgent"}
 	secrets := map[string]any{"Header": map[string][]string{"A": {"b"}}, "Body": "b", "Args": []string{"run"}}
 	for f := range reflect.TypeFor[CheckDefinition]().Fields() {
 		if slices.Contains(unsent, f.Name) {

@@ -21,6 +21,7 @@ import (
 // progress is what a check's results have led to, apart from its status and output.
 type progress struct {
 	untried  bool          // nothing has set its status since it was added
+	reported bool          // its present probe has had a result
 	extended time.Duration // what was added to firstResultWait
 
 	successes, failures int // results in a row; at first as many as it takes
@@ -52,8 +53,8 @@ func (l *State) rememberChecks() (forget func()) {
 	for id := range l.checks {
 		before[id] = l.predecessorOf(id)
 	}
-	l.beforeReload, l.reloaded = before, map[key]bool{}
-	return func() { l.beforeReload, l.reloaded = nil, nil }
+	l.beforeReload = before
+	return func() { l.beforeReload = nil }
 }
 
 // inherit gives a check with a new definition the state of its predecessor, if it has one.
@@ -73,7 +74,7 @@ func (l *State) inherit(c *check, p *predecessor) {
 	}
 	if !sameProbe {
 		// The first result counts at once, however many later ones take.
-		c.successes, c.failures = c.def.SuccessBeforePassing, c.def.FailuresBeforeCritical
+		c.successes, c.failures, c.reported = c.def.SuccessBeforePassing, c.def.FailuresBeforeCritical, false
 	}
 	// A check that is critical from the start needs no saved state.
 	if c.def.Kind() == KindTTL && (c.record.Status != catalog.HealthCritical || c.def.Status != catalog.HealthCritical) {
@@ -84,7 +85,7 @@ func (l *State) inherit(c *check, p *predecessor) {
 // essence is the definition without the fields that have no effect on its results or on how they are counted.
 func (d CheckDefinition) essence() CheckDefinition {
 	d.Name, d.Notes, d.ServiceID, d.Status, d.Token = "", "", "", "", nil
-	d.OutputMaxSize, d.DeregisterCriticalServiceAfter = 0, 0
+	d.OutputMaxSize, d.DeregisterCriticalServiceAfter, d.SharesHeartbeats = 0, 0, false
 	return d
 }
 

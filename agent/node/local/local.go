@@ -30,6 +30,7 @@ type State struct {
 	checks     map[key]*check
 	members    map[key][]key     // service -> its checks, ascending
 	nodeChecks map[key]struct{}  // the checks that belong to no service
+	sharing    map[key]struct{}  // the live checks with SharesHeartbeats
 	aliases    []key             // the local alias checks, ascending
 	orphans    []CheckDefinition // checks of the configuration that wait for their service
 	configured []CheckDefinition // checks of the configuration outside its services
@@ -39,7 +40,6 @@ type State struct {
 	skipped      map[key]bool         // services of the configuration that are refused
 	unrestored   map[key]bool         // saved services that are unreadable or refused
 	beforeReload map[key]*predecessor // only during a reload
-	reloaded     map[key]bool         // the checks that this reload has defined so far
 
 	standbyServices []standbyService // the oldest first
 	standbyChecks   []standbyCheck
@@ -86,12 +86,9 @@ type service struct {
 	plain      bool // the catalog gets it without the code of its proxy, which the token may not bring
 	published  bool // the catalog has accepted this definition
 	absent     bool // since the last full sync it was withdrawn, or the catalog has said that it lacks it
-	stranded   bool // since the last full sync the log has said that it cannot be withdrawn
+	stranded   bool // it fails or is deleted, and no token is left to tell the catalog
 	contested  bool // another service has had its ID in another case
 	retagged   bool // its definition has new tags, which replace those in the catalog in spite of EnableTagOverride
-
-	lostCheck TakenCheck // its last check, if another owner has taken that
-	lostFiled bool       // that check was from a file
 
 	attempts          // to register it
 	removal  attempts // to deregister or withdraw it
@@ -106,6 +103,7 @@ type check struct {
 	deleted    bool
 	inSync     bool
 	deferred   bool   // only its output is not in sync
+	news       bool   // its output must not be deferred, and no write has carried it yet
 	doubted    bool   // the catalog may have lost it since it was stored
 	contested  bool   // another check has had its ID in another case
 	flight     uint64 // the Op that carries it, or 0
@@ -148,7 +146,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) *State {
 	return &State{
 		cfg: cfg, rng: rng, now: now, tokens: cfg.Tokens,
 		services: map[key]*service{}, checks: map[key]*check{}, members: map[key][]key{},
-		nodeChecks: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
+		nodeChecks: map[key]struct{}{}, sharing: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
 		exposing: map[key]exposing{}, running: map[key]CheckDefinition{}, runnersDirty: map[key]struct{}{},
 		persistSet: map[persistKey]uint64{}, unrestored: map[key]bool{}, claims: claims{},
 		address: newAddress(cfg.SavedAddress),

@@ -2,7 +2,6 @@ package local
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -80,7 +79,9 @@ func TestTokenForBothOwnersMovesACheckWithoutAGap(t *testing.T) {
 	t.Parallel()
 	g := newMove(t)
 	g.grant("both", catalog.Grants{ServiceIdentities: slices.Concat(ofDB.ServiceIdentities, ofWeb.ServiceIdentities)})
-	g.configure("db", catalog.HealthPassing, "db", "web")
+	g.configure("", catalog.HealthPassing, "db", "web")
+	require.NoError(t, g.l.RemoveCheck(g.now, "health"))
+	require.NoError(t, g.l.AddCheck(g.now, CheckDefinition{Name: "health", ServiceID: "db", TTL: time.Hour}))
 	g.serve()
 	created := g.health().CreateIndex
 	require.NoError(t, g.l.AddCheck(g.now, CheckDefinition{Name: "health", ServiceID: "web", TTL: time.Hour,
@@ -165,75 +166,4 @@ func TestDenialThatOutlastsTheEvictionIsReported(t *testing.T) {
 	g.advance(3 * time.Minute)
 	require.Len(t, g.denials(), 1)
 	require.Len(t, g.read(&catalog.NodeChecksQuery{Node: "n1"}).Value, 1)
-}
-
-func TestACheckThatIsTakenFromAnotherServiceIsWarnedOf(t *testing.T) {
-	t.Parallel()
-	alive := []CheckDefinition{{ID: "alive", Name: "alive", TTL: time.Hour}}
-	taken := func(x *installation) (all [][]any) {
-		for _, l := range x.logs {
-			if strings.HasPrefix(l.Message, "Check was taken") {
-				all = append(all, l.Args)
-			}
-		}
-		return all
-	}
-	x := install(t, ServiceDefinition{Name: "old", Checks: alive})
-	x.services[0].Name = "a"
-	x.reload()
-	x.reload()
-	require.Empty(t, taken(x), "a service that is gone has lost nothing")
-
-	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "b", Checks: alive}))
-	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "b", Checks: alive}))
-	require.Equal(t, [][]any{{"check", "alive", "from_service", "a", "to_service", "b"}}, taken(x))
-	require.Equal(t, []TakenCheck{{"alive", "a", "b"}}, x.local.TakenChecks())
-
-	x.do(x.local.AddCheck(x.now, CheckDefinition{Name: "own", ServiceID: "a", TTL: time.Hour}))
-	require.Empty(t, x.local.TakenChecks(), "the service has a check again")
-}
-
-func TestWhichServicesHaveLostTheirLastCheck(t *testing.T) {
-	t.Parallel()
-	with := func(name string, ids ...string) (def ServiceDefinition) {
-		for _, id := range ids {
-			def.Checks = append(def.Checks, CheckDefinition{ID: id, Name: id, TTL: time.Hour})
-		}
-		def.Name = name
-		return def
-	}
-	files := func(x *installation, defs ...ServiceDefinition) { x.services = defs; x.reload() }
-	register := func(x *installation, def ServiceDefinition) { x.do(x.local.AddService(x.now, def)) }
-	for name, c := range map[string]struct {
-		events func(*installation)
-		lost   bool
-	}{
-		"two files": {func(x *installation) { files(x, with("a", "c"), with("b", "c")); x.reload() }, true},
-		"two files, repaired": {func(x *installation) {
-			files(x, with("a", "c"), with("b", "c"))
-			files(x, with("b", "c"), with("a"))
-		}, false},
-		"a move between files": {func(x *installation) { files(x, with("b"), with("a", "c")); files(x, with("b", "c"), with("a")) }, false},
-		"a file, at a start": {func(x *installation) {
-			register(x, with("a", "c"))
-			x.services = []ServiceDefinition{with("b", "c")}
-			x.restart()
-		}, true},
-		"a check of the API, and a reload": {func(x *installation) {
-			files(x, with("a"))
-			x.do(x.local.AddCheck(x.now, CheckDefinition{Name: "c", ServiceID: "a", TTL: time.Hour}))
-			register(x, with("b", "c"))
-			x.reload()
-		}, true},
-		"another check, removed later": {func(x *installation) {
-			register(x, with("a", "c", "d"))
-			register(x, with("b", "c"))
-			x.do(x.local.RemoveCheck(x.now, "d"))
-		}, false},
-	} {
-		x := install(t)
-		c.events(x)
-		require.Equal(t, c.lost, slices.Equal(x.local.TakenChecks(), []TakenCheck{{"c", "a", "b"}}), name)
-		require.Equal(t, c.lost, x.local.TakenChecks() != nil, name)
-	}
 }

@@ -19,6 +19,8 @@ type Output struct {
 	Start []CheckDefinition
 	// ServicesChanged tells that the answer of Services may have changed.
 	ServicesChanged bool
+	// StrandedChanged tells the same of Stranded.
+	StrandedChanged bool
 	// Address, if not nil, has to be saved for Config.SavedAddress.
 	Address *SavedAddress
 	// Logs are lines for the log.

@@ -134,7 +134,7 @@ func (l *State) TakeBack(now time.Duration, tried, kept PersistOp) {
 	_, hasService := l.Service(cmp.Or(kept.Check, &CheckDefinition{}).ServiceID)
 	keeps := kept.Service != nil || kept.Check != nil && (kept.Check.ServiceID == "" || hasService)
 	switch {
-	case keeps && kept.exactID() == id:
+	case keeps && kept.exactID() == id && (kept.Check == nil || l.holder(kept.Check) == nil):
 	case tried.Service != nil:
 		l.removeService(id)
 	default:
@@ -145,6 +145,9 @@ func (l *State) TakeBack(now time.Duration, tried, kept PersistOp) {
 		l.putService(*kept.Service, false, keepSeparate)
 	case keeps:
 		l.putCheck(*kept.Check, false, false)
+		if renamed := kept.Check.renamed().ID; l.hasCheck(renamed) {
+			l.removeCheck(renamed)
+		}
 	}
 	l.persistDirty = slices.DeleteFunc(l.persistDirty, func(other persistKey) bool { return other == k })
 	delete(l.persistSet, k)
@@ -209,12 +212,12 @@ func (l *State) restoreService(def ServiceDefinition, standby bool) {
 		c, _ := l.Check(d.ID)
 		return c.FromConfig && c.Definition.ID == d.ID
 	}
-	var taken []CheckDefinition
-	if err == nil {
-		taken = extract(&def.Checks, configured)
-	}
-	if len(taken) > 0 {
+	if err == nil && slices.ContainsFunc(def.Checks, configured) {
 		l.persistService(keyOf(def.ID))
+		for i, c := range def.Checks {
+			def.Checks[i] = l.named(c)
+		}
+		def.Checks = slices.DeleteFunc(def.Checks, configured)
 	}
 	switch {
 	case err != nil:
@@ -226,9 +229,6 @@ func (l *State) restoreService(def ServiceDefinition, standby bool) {
 		l.serviceStandsBy(def, false)
 	default:
 		l.putService(def, false, keepAll)
-		for _, c := range taken {
-			l.loseSavedCheck(c.ID, def.ID)
-		}
 	}
 }
 
@@ -244,9 +244,13 @@ func (l *State) restoreCheck(def CheckDefinition) {
 		hasService = !s.FromConfig && !l.mayReturn(def.ServiceID)
 		l.persistCheck(keyOf(def.ID))
 	}
+	if l.holder(&def) != nil && def.ServiceID != "" {
+		l.persistCheck(keyOf(def.ID))
+		def = def.renamed()
+		l.persistCheck(keyOf(def.ID))
+	}
 	switch {
 	case l.hasCheck(def.ID):
-		l.loseSavedCheck(def.ID, def.ServiceID)
 		l.persistCheck(keyOf(def.ID))
 	case !hasService && l.mayReturn(def.ServiceID):
 		l.hold(def)

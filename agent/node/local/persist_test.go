@@ -21,6 +21,9 @@ func TestUnsavedCheckIsTakenBackToTheSavedOne(t *testing.T) {
 		"in another case":       {ttlCheck("C", ""), []string{"C/"}},
 	} {
 		w := synced(t)
+		if x.saved.ServiceID != "web" {
+			w.do(w.local.RemoveCheck(0, "c"))
+		}
 		w.do(w.local.AddCheck(0, ttlCheck("c", "db")))
 		record := persistKey{PersistCheck, "c"}
 		w.local.TakeBack(0, w.disk[record], PersistOp{Check: &x.saved})
@@ -63,7 +66,7 @@ func TestRestoreLeavesOutWhatNoLongerFits(t *testing.T) {
 		States: map[string]CheckState{"expired": {Status: catalog.HealthPassing}, "odd": {Status: "odd", Remaining: time.Hour},
 			"probe": {Status: catalog.HealthPassing, Remaining: time.Hour}},
 	})
-	require.Equal(t, []string{"expired/web", "file/", "odd/", "probe/", "FILE/web"}, w.checkIDs())
+	require.Equal(t, []string{"expired/web", "file/", "file:of:web/web", "odd/", "probe/", "FILE/web"}, w.checkIDs())
 	for _, id := range []string{"expired", "odd", "probe"} {
 		require.Equal(t, "critical: ", w.status(id), id)
 	}

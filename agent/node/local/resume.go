@@ -25,15 +25,20 @@ func (d *CheckDefinition) extraWait() time.Duration {
 
 // resume gives checks without a result the status that they had before the agent started. Otherwise a short restart
 // would make them critical, which takes instances out of discovery and invalidates sessions.
+//
+// A failed node resumes nothing. An earlier failure does not matter: the catalog serves the statuses of a healthy node
+// anyway, and firstResultDue ends them.
 func (l *State) resume(stored []*catalog.HealthCheck) {
-	i := slices.IndexFunc(stored, func(h *catalog.HealthCheck) bool { return h.CheckID == catalog.SerfCheckID })
-	if i < 0 {
+	if !slices.ContainsFunc(stored, func(h *catalog.HealthCheck) bool {
+		return h.CheckID == catalog.SerfCheckID && h.Status == catalog.HealthPassing
+	}) {
 		return
 	}
+	l.resumeRenamed(stored)
 	for _, there := range stored {
 		c := l.check(keyOf(there.CheckID))
 		if c == nil || !c.untried || !c.def.runs() && c.def.Kind() != KindAlias ||
-			keyOf(c.record.ServiceID) != keyOf(there.ServiceID) || !stored[i].AliveSince(there.ModifyIndex) {
+			keyOf(c.record.ServiceID) != keyOf(there.ServiceID) {
 			continue
 		}
 		c.record.Status, c.record.Output = there.Status, there.Output

@@ -10,24 +10,23 @@ import (
 	"concord/catalog"
 )
 
-// A check without a result keeps the catalog's status over a restart, unless the node has failed meanwhile.
+// A check without a result keeps the catalog's status over a restart, unless the node is critical.
 func TestChecksResumeAfterShortRestart(t *testing.T) {
 	t.Parallel()
 	const written, passing, critical = 10, catalog.HealthPassing, catalog.HealthCritical
-	serf := func(status, notes string, created, modified uint64) *catalog.HealthCheck {
-		return &catalog.HealthCheck{CheckID: catalog.SerfCheckID, Status: status, Notes: notes,
+	serf := func(status string, created, modified uint64) *catalog.HealthCheck {
+		return &catalog.HealthCheck{CheckID: catalog.SerfCheckID, Status: status,
 			RaftIndex: catalog.RaftIndex{CreateIndex: created, ModifyIndex: modified}}
 	}
 	for name, c := range map[string]struct {
 		serf         *catalog.HealthCheck
 		result, want string
 	}{
-		"the node never failed":       {serf(passing, "", written+1, written+1), "", passing},
-		"it failed before that write": {serf(passing, "", 1, written-1), "", passing},
-		"it replaces Consul's agent":  {serf(passing, catalog.SerfSwitchedNotes, 1, written+1), "", passing},
-		"it has failed and is back":   {serf(passing, "", 1, written+1), "", critical},
-		"it has failed":               {serf(critical, "", 1, written-1), "", critical},
-		"there is a result":           {serf(passing, "", 1, 1), critical, critical},
+		"the node never failed":       {serf(passing, written+1, written+1), "", passing},
+		"it failed before that write": {serf(passing, 1, written-1), "", passing},
+		"it has failed and is back":   {serf(passing, 1, written+1), "", passing},
+		"it has failed":               {serf(critical, 1, written-1), "", critical},
+		"there is a result":           {serf(passing, 1, 1), critical, critical},
 	} {
 		t.Run(name, func(t *testing.T) {
 			services := []ServiceDefinition{webService(CheckDefinition{ID: "http", HTTP: "http://x", Interval: time.Hour})}

@@ -123,7 +123,10 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		l.adopt(def.ID, k)
 		return
 	}
-	checks := def.Checks
+	checks := slices.Clone(def.Checks)
+	for i := 0; i < len(checks) && !fromConfig; i++ {
+		checks[i] = l.named(checks[i])
+	}
 	def.Checks = nil
 	record := def.record()
 	id := keyOf(def.ID)
@@ -144,9 +147,9 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		s.caller = l.sync.await.caller
 		l.doubtNodeHealth()
 	}
+	l.strand(s, s.stranded && !s.deleted)
 	s.record, s.def, s.fromConfig, s.deleted = record, def, fromConfig, false
 	s.denied, s.removal = nil, attempts{}
-	s.forgetLostCheck()
 	l.enqueue(group{groupService, id})
 	l.noteExposing(id)
 	l.dropOtherChecks(id, checks, k)
@@ -156,6 +159,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	if l.adopt(def.ID, k); moved {
 		l.noteRegistration(l.members[id]...)
 	}
+	l.dropGatewayCheck(s)
 	l.renameInChecks(s)
 	l.aliasesStale = true
 	l.out.ServicesChanged = true
@@ -247,12 +251,13 @@ func (l *State) LoadConfigServices(now time.Duration, services []ServiceDefiniti
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	checks = withRivals(checks, (*CheckDefinition).Key)
 	prepared = withRivals(prepared, (*ServiceDefinition).Key)
 	all, err := l.withSidecars(prepared, true)
 	if err != nil {
 		return err
 	}
+	renameInFiles(all, checks)
+	checks = withRivals(checks, (*CheckDefinition).Key)
 	l.replaceConfigured(all, checks)
 	l.configured, l.portless, l.overridable, l.tagsChanged = checks, nil, nil, true
 	for _, def := range all {

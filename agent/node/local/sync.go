@@ -397,6 +397,7 @@ func (l *State) serviceMissing(f *flight, why string) {
 // service may still be there under another one, and has to be removed by itself.
 func (l *State) serviceRemoved(id key) {
 	s := l.services[id]
+	l.strand(s, false)
 	for _, checkID := range slices.Clone(l.members[id]) {
 		switch c := l.checks[checkID]; {
 		case !c.deleted:

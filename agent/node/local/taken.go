@@ -1,66 +1,146 @@
 package local
 
-import "slices"
+import (
+	"slices"
+	"strings"
 
-// A service without a check counts as healthy. So if two programs choose the same check ID, the second takes the check, and
-// hides the failures of the first. The check may still move, as in Consul, but the agent reports it.
+	"concord/catalog"
+)
 
-// TakenCheck is a check that a service has lost to another service, or to the node if To is empty.
-type TakenCheck struct{ Check, From, To string }
+// The catalog has one check for each ID on a node, and a service without checks counts as healthy. So if two owners choose
+// the same check ID, both checks run, and one of them is renamed to "ID:of:SERVICE". A file's check keeps the ID against the
+// API, and otherwise the later check gets the ID. A renamed check stays renamed when its owner registers it again.
 
-// noteTaken precedes each definition of a check. A reload that moves a check between files means to do so, unless the files
-// define the check twice.
-func (l *State) noteTaken(id key, serviceID string) {
-	c, reloads := l.check(id), l.reloaded != nil
-	if c != nil && (!reloads || !c.fromConfig || l.reloaded[id]) {
-		l.loseCheck(TakenCheck{c.record.CheckID, c.record.ServiceID, serviceID}, c.fromConfig)
+// mark ends the ID of a renamed check.
+func (d *CheckDefinition) mark() string {
+	if d.ServiceID == "" {
+		return ":of-node"
 	}
-	if reloads {
-		l.reloaded[id] = true
-	}
+	return ":of:" + d.ServiceID
 }
 
-// loseCheck warns of a check that changes its owner.
-func (l *State) loseCheck(t TakenCheck, fromConfig bool) {
-	owner := l.service(keyOf(t.From))
-	if owner == nil || keyOf(t.From) == keyOf(t.To) {
+// renamed returns the definition under the ID that only its owner has.
+func (d CheckDefinition) renamed() CheckDefinition {
+	d.ID, d.SharesHeartbeats = d.ID+d.mark(), d.Kind() == KindTTL
+	return d
+}
+
+// givenID is the ID that a check had before any renaming.
+func (d *CheckDefinition) givenID() string {
+	mark := d.mark()
+	if n := len(d.ID) - len(mark); n > 0 && strings.EqualFold(d.ID[n:], mark) {
+		return d.ID[:n]
+	}
+	return d.ID
+}
+
+func (d *CheckDefinition) sameOwner(other *CheckDefinition) bool {
+	return keyOf(d.ServiceID) == keyOf(other.ServiceID)
+}
+
+// holder returns another owner's check with exactly the ID of a definition, or nil.
+func (l *State) holder(def *CheckDefinition) *check {
+	if c := l.check(keyOf(def.ID)); c != nil && c.def.ID == def.ID && !c.def.sameOwner(def) && !c.def.ofAgent &&
+		!isMaintenance(def.ID) {
+		return c
+	}
+	return nil
+}
+
+// named returns a definition of the API with the ID that it gets.
+func (l *State) named(def CheckDefinition) CheckDefinition {
+	renamed := def.renamed()
+	own, holder := l.check(keyOf(renamed.ID)), l.holder(&def)
+	if own != nil && own.def.sameOwner(&def) || holder != nil && holder.fromConfig {
+		return renamed
+	}
+	return def
+}
+
+// renameHolder precedes a definition, and renames the check of a service that would lose its ID. A TTL check that has
+// failed does not share heartbeats, or the instance that replaces a dead instance would revive it.
+func (l *State) renameHolder(def *CheckDefinition) {
+	c := l.holder(def)
+	if c == nil || c.fromConfig || c.def.ServiceID == "" {
 		return
 	}
-	if !l.isWatched(keyOf(t.From), keyOf(t.Check)) {
-		owner.lostCheck, owner.lostFiled = t, fromConfig
-	}
-	l.log(LevelWarn, "Check was taken from another service: give each check its own ID, because a service without checks is healthy",
-		"check", t.Check, "from_service", t.From, "to_service", t.To)
-}
-
-// loseSavedCheck is for a check from the disk whose ID a file has taken while the agent was stopped.
-func (l *State) loseSavedCheck(id, serviceID string) {
-	if c := l.check(keyOf(id)); c != nil {
-		l.loseCheck(TakenCheck{id, serviceID, c.record.ServiceID}, false)
+	renamed := c.def.renamed()
+	renamed.SharesHeartbeats = renamed.SharesHeartbeats && !c.critical
+	l.log(LevelInfo, "Renamed a check, because another check has its ID", "check", def.ID, "service", renamed.ServiceID,
+		"new_id", renamed.ID)
+	if l.putCheck(renamed, c.bundled, false); !c.bundled {
+		l.persistCheck(keyOf(renamed.ID))
 	}
 }
 
-// forgetLostCheck follows a definition of a service. A reload finds a conflict between files again, but does not bring back a
-// check that was registered over the API.
-func (s *service) forgetLostCheck() {
-	if !s.fromConfig || s.lostFiled {
-		s.lostCheck = TakenCheck{}
+// renameInFiles renames each check of a service whose ID the configuration defines later for another owner.
+func renameInFiles(services []ServiceDefinition, checks []CheckDefinition) {
+	last := map[string]*CheckDefinition{}
+	review := func(list []CheckDefinition) {
+		for i := range slices.Backward(list) {
+			if def, later := &list[i], last[list[i].ID]; later == nil {
+				last[def.ID] = def
+			} else if def.ServiceID != "" && !def.sameOwner(later) {
+				*def = def.renamed()
+			}
+		}
+	}
+	review(checks)
+	for _, s := range slices.Backward(services) {
+		review(s.Checks)
 	}
 }
 
-// isWatched tells whether a service has a check, apart from maintenance mode, a lost address and one ID.
-func (l *State) isWatched(service, except key) bool {
-	return slices.ContainsFunc(l.members[service], func(id key) bool {
-		c := l.check(id)
-		return c != nil && id != except && !isMaintenance(c.def.ID) && !c.def.ofAgent
-	})
+// predecessorFor returns the check whose state a definition inherits, or nil. That is its owner's check under either ID.
+// Otherwise it is the check that moves here, unless that check's failure stays with the former owner.
+func (l *State) predecessorFor(def *CheckDefinition) *predecessor {
+	for _, id := range []string{def.ID, def.givenID(), def.renamed().ID} {
+		if p := l.predecessorOf(keyOf(id)); p != nil && p.def.ID == id && p.def.sameOwner(def) {
+			own := *p
+			own.def.ID = def.ID
+			return &own
+		}
+	}
+	p := l.predecessorOf(keyOf(def.ID))
+	if p != nil && p.record.Status == catalog.HealthCritical && l.check(keyOf(p.def.renamed().ID)) != nil {
+		return nil
+	}
+	return p
 }
 
-// TakenChecks has an entry for each service that has no check, because its last check was taken since the agent's start.
-func (l *State) TakenChecks() (all []TakenCheck) {
-	for _, id := range sortedKeys(l.services) {
-		if s := l.service(id); s != nil && s.lostCheck.Check != "" && !l.isWatched(id, "") {
-			all = append(all, s.lostCheck)
+// resumeRenamed is for checks that were renamed at this start. Their instances stay healthy until a first result, if the
+// check that has had the ID was passing.
+func (l *State) resumeRenamed(stored []*catalog.HealthCheck) {
+	status := map[key]string{}
+	for _, there := range stored {
+		status[keyOf(there.CheckID)] = there.Status
+	}
+	for _, id := range sortedKeys(l.checks) {
+		if c := l.check(id); c != nil && c.untried && status[id] == "" && status[keyOf(c.def.givenID())] == catalog.HealthPassing {
+			c.record.Status, l.aliasesStale = catalog.HealthPassing, true
+		}
+	}
+}
+
+// HeartbeatTargets returns the checks that a heartbeat for an ID may mean: the check with that ID, and then the TTL checks
+// that were renamed from it. Their programs know only the ID that they have chosen.
+func (l *State) HeartbeatTargets(id string) (ids []string) {
+	for _, k := range sortedKeys(l.sharing) {
+		if c := l.check(k); keyOf(c.def.givenID()) == keyOf(id) && k != keyOf(id) {
+			ids = append(ids, c.def.ID)
+		}
+	}
+	if c, _ := l.Check(id); ids == nil || c.Definition.Kind() == KindTTL {
+		ids = slices.Insert(ids, 0, id)
+	}
+	return ids
+}
+
+// SharedHeartbeats returns the renamed checks that get the heartbeats of another check, too.
+func (l *State) SharedHeartbeats() (all []CheckDefinition) {
+	for _, id := range sortedKeys(l.sharing) {
+		if def := l.check(id).def; len(l.HeartbeatTargets(def.givenID())) > 1 {
+			all = append(all, def)
 		}
 	}
 	return all

@@ -23,16 +23,11 @@ func (l *State) withdrawal(f *flight, s *service) catalog.Command {
 	// The service would come back without another client's claimed check, so such a check cannot keep it out.
 	checks := slices.DeleteFunc(slices.Clone(l.members[f.group.id]), func(id key) bool { return l.lends(own, l.checks[id]) })
 	if !l.anyFailsUnseen(f.group, checks) && !l.nodeFailsUnseen() {
+		l.strand(s, false)
 		return nil
 	}
 	f.withdraws = true
-	cmd := l.serviceRemoval(f, s)
-	if cmd == nil && !s.stranded && !l.claims.has(groupService, f.group.id) { // for a claim, the agent's token was not tried
-		l.log(LevelError, "A failing service may still get traffic, because no token is left that may mark or remove it: "+
-			"replace the agent's token with 'acl set-agent-token agent'", "service", f.group.id, "token", RoleAgent)
-	}
-	s.stranded = cmd == nil
-	return cmd
+	return l.serviceRemoval(f, s)
 }
 
 // anyFailsUnseen tells whether one of a group's checks fails unseen. If one may yet turn out to, it looks again soon.

@@ -49,7 +49,7 @@ func writeAgent(t *testing.T, dir string) *datadir.Dir {
 	require.NoError(t, err)
 	ttl := local.CheckDefinition{ID: "ttl", Name: "TTL", TTL: time.Minute}
 	younger := strings.Fields(`Args DockerContainerID GRPC GRPCUseTLS H2PING H2PingUseTLS Native OSService Proxy Sidecar
-		SidecarOf Token UDP Ports`) // fields that are written only if they are set
+		SidecarOf Token UDP Ports SharesHeartbeats`) // fields that are written only if they are set
 	state := local.CheckState{Status: catalog.HealthPassing, Output: "fine", Remaining: time.Minute}
 	require.Empty(t, store.Apply([]local.PersistOp{
 		{Kind: local.PersistService, ID: "web", Service: filled(&local.ServiceDefinition{ID: "web"}, younger...)},

@@ -308,6 +308,13 @@
   reason: they describe the current service
   checked: Nomad, Vault and Patroni change only the tags of a service, and do not read those of its checks
 
+- id: shared-check-id
+  section: Services and checks
+  subject: two services with the same check ID
+  consul: the earlier service loses its check
+  concord: one of the checks is [renamed](guides/services.md#register-again-or-reload)
+  reason: a service without its check counts as healthy
+
 - id: maintenance-stays
   section: Services and checks
   subject: a service in maintenance mode that is registered again with `?replace-existing-checks`
@@ -708,7 +715,7 @@
 
 - id: dns-empty-non-terminal
   section: DNS
-  subject: '`consul`, `service.consul`, `10.in-addr.arpa` and other empty non-terminals'
+  subject: '`consul`, `service.consul`, `10.in-addr.arpa`, `b.node.consul` if DNS may read a node `a.b`, and other empty non-terminals'
   consul: NXDOMAIN
   concord: NOERROR without records
   reason: strict resolvers stop at NXDOMAIN (RFC 8020)

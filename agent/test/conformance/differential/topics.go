@@ -166,9 +166,10 @@ func registrations(d *drawer) []operation {
 	case 0:
 		return d.local("PUT", "agent/service/deregister/"+d.instanceID(), nil)
 	case 1:
-		body := ttl()
-		body["Name"] = "disk"
-		return d.local("PUT", "agent/check/register", d.with(body, "ServiceID", d.instanceID()))
+		body := d.with(ttl(), "ServiceID", d.instanceID())
+		owner, _ := body["ServiceID"].(string)
+		body["Name"] = "disk" + owner // if two owners share an ID, only Concord keeps both checks
+		return d.local("PUT", "agent/check/register", body)
 	case 2:
 		return d.local("PUT", "agent/check/"+d.word("pass/ warn/ fail/")+check, nil, "note=text")
 	case 3:
