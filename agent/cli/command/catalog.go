@@ -12,6 +12,7 @@ import (
 
 	"concord/agent/config"
 	"concord/catalog/acl"
+	"concord/catalog/health"
 )
 
 // catalogVerbs: https://developer.hashicorp.com/consul/commands/catalog
@@ -221,7 +222,14 @@ func (i *instance) flags(fs *flag.FlagSet) {
 }
 
 func (i *instance) definition() (map[string]any, error) {
-	def := map[string]any{"Name": i.name, "ID": i.id, "Address": i.address, "Port": i.port, "Tags": []string(i.tags), "Meta": i.meta}
+	address := i.address
+	if ip := strings.Trim(address, "[]"); net.ParseIP(ip) != nil {
+		address = ip
+	}
+	if !health.UsableAddress(address) {
+		return nil, fmt.Errorf("Invalid -address %q: give only an IP address or a host name, and the port in -port", address)
+	}
+	def := map[string]any{"Name": i.name, "ID": i.id, "Address": address, "Port": i.port, "Tags": []string(i.tags), "Meta": i.meta}
 	for field, v := range map[string]string{"Kind": i.kind, "SocketPath": i.socket} {
 		if v != "" {
 			def[field] = v
@@ -233,6 +241,9 @@ func (i *instance) definition() (map[string]any, error) {
 		number := 0
 		if err == nil {
 			number, err = strconv.Atoi(port)
+		}
+		if err == nil && !health.UsableAddress(host) {
+			err = fmt.Errorf("%q is neither an IP address nor a host name", host)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("Invalid Tagged Address: %w", err)

@@ -299,6 +299,7 @@ var rules = []rule{
 	{"token-weak", Warning, "The token lacks permissions that the doctor needs.", each(denied), nil,
 		"Pass a token with operator:read, agent:read, node:read, service:read and keyring:read in -token."},
 	takenCheckRule,
+	unusableAddressRule,
 	refusedWritesRule,
 	keysFullRule,
 	serviceTokenRule,

@@ -19,12 +19,15 @@ const verdicts = "/v1/internal/ui/health"
 // aboutServices are the findings that WithoutServices leaves out.
 var aboutServices = []string{"service-down", "service-unknown", "service-degraded", "service-flapping", "service-lost",
 	"maintenance", "services-unchecked", "service-token-denied", "agents-denied", "export-incomplete",
-	"proxy-rejects", "peer-routes-ignored", "gateway-certificate-ends", "dns-token-denied", "check-taken"}
+	"proxy-rejects", "peer-routes-ignored", "gateway-certificate-ends", "dns-token-denied", "check-taken",
+	"service-address-invalid"}
 
 // services has the verdict on each datacenter of the agents that were asked.
 type services struct {
 	judged    []judged
 	unchecked []string
+
+	misaddressed []string
 }
 
 type judged struct {
@@ -75,6 +78,7 @@ func (s *services) checkOne(ctx context.Context, agents map[string]API, views []
 				s.unchecked = append(s.unchecked,
 					fmt.Sprintf("The services%s were not fully checked. %s", in, strings.Join(j.Unseen, " ")))
 			}
+			s.checkAddresses(ctx, agents[v.address], in)
 			return
 		case errors.Is(err, errNoRoute):
 			why = v.name() + " lacks that check"

@@ -73,6 +73,8 @@ var otherTopics = map[string]string{
 
 	"checks, whose remedy check_taken_test.go follows": "check-taken",
 
+	"addresses, whose remedy discovery_test.go follows": "service-address-invalid",
+
 	"disks, whose remedies stall_test.go follows": "commits-stalled",
 
 	"-dev, whose remedies dev_test.go follows": "server-in-memory in-memory",
