@@ -84,7 +84,7 @@ var commands = numbered("command", []Command{
 
 	SinceReplacements: nil, // EndTokens.ExpiredBy and TendHistory.Limit
 	SinceOwners:       nil, // no field: it changes which commands are permitted, and what a revert skips
-	SinceBorders:      nil, // no field: it changes which commands are permitted
+	SinceBorders:      nil, // DirEntry.TTL; it also changes which commands are permitted
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"github.com/google/uuid"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/acl"
 	"concord/catalog/acl/policy"
@@ -104,9 +105,8 @@ func (q *request) checkNewRules(rules string) error {
 		return nil
 	}
 	if q.Arg != "" {
-		q.call.StopBlocking()
-		stored, err := lookup[catalog.Policy](q, &catalog.PoliciesQuery{ID: q.Arg}, "policy")
-		if err != nil || stored.Rules == rules {
+		stored, err := recordIn[catalog.Policy](q, q.primary(), &wire.Read{Query: &catalog.PoliciesQuery{ID: q.Arg}})
+		if err != nil || stored != nil && stored.Rules == rules {
 			return err
 		}
 	}
