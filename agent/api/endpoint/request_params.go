@@ -243,9 +243,9 @@ func (r *Route) lacks(name string) string {
 		strings.Join(slices.Concat(r.Params, commonNames), ", "))
 }
 
-// noSlips look like slips, but clients mean them. Consul has node, note and cas on other routes. The others are a list
-// of tags, and parameters that defeat caches.
-var noSlips = words("node note cas tags cache _dc")
+// noSlips look like slips, but clients mean them. Consul has node, note and cas on other routes. The others defeat
+// caches.
+var noSlips = words("node note cas cache _dc")
 
 // meant returns the parameter of the route of which an unknown name is a slip; empty: there is none.
 func (r *Route) meant(name string) string {

@@ -259,7 +259,7 @@ func TestSlipsOfParametersAreRefused(t *testing.T) {
 func TestParametersOfClientsAreNoSlips(t *testing.T) {
 	t.Parallel()
 	// Consul's handlers read none of these. They come from its Go client and its UI, and from other clients and scripts.
-	names := strings.Fields("seconds uri signed message today_only send_report ap tags consistency _ t ts _t _dc cb cache")
+	names := strings.Fields("seconds uri signed message today_only send_report ap consistency _ t ts _t _dc cb cache")
 	for _, r := range consulRoutes(t) {
 		names = append(names, r.params...)
 	}
