@@ -37,8 +37,9 @@ type (
 	}
 	checkBody struct {
 		local.CheckDefinition
-		CheckID string
-		Token   string
+		CheckID          string
+		Token            string
+		SharesHeartbeats struct{} `json:"-"`
 	}
 	connectionBody   struct{ Target, ClientCertURI, ClientCertSerial string }
 	connectionAnswer struct {

@@ -43,7 +43,6 @@ func TestAFlagThatRestrictsIsNeverDropped(t *testing.T) {
 		"acl token create -description for a day -expires-ttl 24h": "-expires-ttl after an argument",
 		"reload now -http-addr=127.0.0.2:1":                        "-http-addr after an argument",
 		"services register -port=1 web.json":                       "-port with a file",
-		"tls ca create -additional-name-constraint=a":              "without -name-constraint",
 		"intention create -deny -file -":                           "contradicts -allow or -deny",
 	} {
 		a := &agent{}

@@ -32,6 +32,9 @@ func (f fake) Read(_ context.Context, path string, query url.Values) (int, http.
 	if query.Has("dc") {
 		path += "?dc=" + query.Get("dc")
 	}
+	if strings.HasPrefix(query.Get("filter"), "ServiceKind") { // none of its services is a gateway
+		return http.StatusOK, nil, []byte("{}"), nil
+	}
 	text, ok := f[path]
 	switch {
 	case !ok:

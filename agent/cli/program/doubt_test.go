@@ -111,7 +111,7 @@ func TestDoubt(t *testing.T) {
 			[2]string{`key = "a"`, `write key "name"`},
 			[2]string{`key "A" { policy = "read" }`, given}, // another key
 			[2]string{`key "a" "b" { policy = "read" }`, `write key "name"`},
-			[2]string{`keys "a" { policy = "read" }`, given}, // a word of a later release, without effect
+			[2]string{`queue "a" { policy = "read" }`, given}, // a word of a later release, without effect
 		},
 		"a templated policy": {c.send("PUT", "/v1/acl/token", `{"TemplatedPolicies":[{"TemplateName":"builtin/service"%s}]}`),
 			`,"TemplateVariables":{"Name":"web"}`,
