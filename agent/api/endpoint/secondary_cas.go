@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
@@ -62,6 +63,7 @@ func (q *request) primaryIndex(primary string, index uint64, want *catalog.Confi
 	}
 	original = orEmpty(original)
 	readThere := want.CreateIndex != 0 && want.CreateIndex == original.CreateIndex && want.CreateIndex != replica.CreateIndex
+	readHere := want.CreateIndex == replica.CreateIndex && want.CreateIndex != original.CreateIndex
 	switch {
 	case readThere, index == 0 && original.Text == "":
 		return index, nil, nil
@@ -69,7 +71,10 @@ func (q *request) primaryIndex(primary string, index uint64, want *catalog.Confi
 		return original.ModifyIndex, nil, nil
 	case index == replica.ModifyIndex:
 		return noIndex, func() error { return q.awaitReplica(primary, query, index) }, nil
-	case index == original.ModifyIndex && want.CreateIndex != replica.CreateIndex:
+	case index == original.ModifyIndex && !readHere:
+		if !q.mayHaveHad(replica, index) {
+			return index, nil, nil
+		}
 		return noIndex, func() error {
 			return call.NewError(http.StatusConflict, fmt.Sprintf("the index %d may be that of an older replica in %s: "+
 				"if it is from the primary datacenter, write with ?dc=%s, or -datacenter=%[3]s", index, q.call.Datacenter(),
@@ -77,6 +82,22 @@ func (q *request) primaryIndex(primary string, index uint64, want *catalog.Confi
 		}, nil
 	}
 	return noIndex, nil, nil
+}
+
+// mayHaveHad tells whether an index is that of a former version of a replica, or whether the history cannot say. A
+// version whose end has expired from the history does not count: no client takes that long for a check-and-set.
+func (q *request) mayHaveHad(replica *catalog.ConfigEntry, index uint64) bool {
+	resp := q.call.Send(&wire.Request{Read: &wire.Read{Query: &catalog.HistoryQuery{Kinds: []string{"entry"},
+		Names: catalog.KeyScope{Key: replica.Kind + "/" + replica.Name}, From: catalog.Moment{Index: index + 1}, Limit: 1}}})
+	if resp.Code != wire.OK {
+		return true
+	}
+	page := resp.Answer.Value.(*catalog.HistoryPage)
+	if len(page.Records) == 0 {
+		return page.Error != nil || resp.Answer.Filtered
+	}
+	var replaced catalog.RaftIndex
+	return json.Unmarshal(page.Records[0].Old, &replaced) != nil || replaced.ModifyIndex == index
 }
 
 func orEmpty(e *catalog.ConfigEntry) *catalog.ConfigEntry {

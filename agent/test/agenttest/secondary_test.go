@@ -196,6 +196,41 @@ func TestCheckAndSetThroughSecondary(t *testing.T) {
 	})
 }
 
+func TestIndexOfPrimaryIsRefusedOnlyIfReplicaHadIt(t *testing.T) {
+	withSecondary(t, 1, "", func(w *World, one, two, client *Agent) {
+		const path, entry = "/v1/config/service-defaults/a", `{"Kind": "service-defaults", "Name": "a", "Meta": {"m": "%s"}}`
+		had, versions := map[uint64]bool{}, 0
+		write := func() (original, replica catalog.RaftIndex) {
+			versions++
+			mark := fmt.Sprintf("version %d.", versions)
+			one.Put("/v1/config", fmt.Sprintf(entry, mark))
+			client.awaitText(path, mark, true)
+			replica = get[catalog.RaftIndex](client, path)
+			had[replica.ModifyIndex] = true
+			return get[catalog.RaftIndex](one, path), replica
+		}
+		original, replica := write()
+		for i := range 100 { // The secondary's indexes get ahead.
+			two.Put("/v1/kv/a", fmt.Sprint(i))
+		}
+		for original.ModifyIndex <= replica.CreateIndex {
+			original, replica = write()
+		}
+		original, replica = write()
+		require.Less(w, original.ModifyIndex, replica.ModifyIndex)
+		swap := func(query string) Response {
+			return client.Try("PUT", fmt.Sprint("/v1/config?cas=", original.ModifyIndex, query), fmt.Sprintf(entry, "swapped"))
+		}
+		require.Equal(w, "true", swap("").Body)
+
+		for !had[original.ModifyIndex] {
+			original, _ = write()
+		}
+		require.Equal(w, 409, swap("").Status)
+		require.Equal(w, "true", swap("&dc=dc1").Body)
+	})
+}
+
 func TestGlobalAuthMethodIsRefusedInSecondary(t *testing.T) {
 	withSecondary(t, 1, "", func(w *World, _, _, client *Agent) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
