@@ -19,7 +19,8 @@ func (c *call) usePrimary() error {
 	if isStatus(err, http.StatusUnauthorized) { // ACLs are off
 		err = c.api.Get("/v1/internal/config-replication", nil, &status)
 	}
-	if err != nil && !notFound(err) { // Consul lacks the second route
+	// Consul lacks the second route, and an agent may block both. A secondary refuses what builds on an old replica.
+	if err != nil && !notFound(err) && !isStatus(err, http.StatusForbidden) {
 		return fmt.Errorf("Error finding the primary datacenter: %w", err)
 	}
 	c.api = c.api.Current(status.SourceDatacenter)

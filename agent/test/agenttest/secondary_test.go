@@ -231,6 +231,16 @@ func TestIndexOfPrimaryIsRefusedOnlyIfReplicaHadIt(t *testing.T) {
 	})
 }
 
+func TestIntentionsAtAgentThatBlocksTheACLRoutes(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, ServerConfig: `http_config { block_endpoints = ["/v1/acl"] }`}).Servers[0]
+		a.run("connect", "expose", "-ingress-gateway=ig", "-service=a", "-port=80")
+		a.run("intention", "create", "-replace", "-deny", "ig", "a")
+		require.Contains(w, a.Get("/v1/config/service-intentions/a"), "deny")
+	})
+}
+
 func TestGlobalAuthMethodIsRefusedInSecondary(t *testing.T) {
 	withSecondary(t, 1, "", func(w *World, _, _, client *Agent) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
