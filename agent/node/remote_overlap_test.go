@@ -3,6 +3,7 @@ package node
 import (
 	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -37,6 +38,9 @@ func TestEqualAddressesAreDifferentServers(t *testing.T) {
 		n.OnRequest(uint64(1+i), &wire.Request{Procedure: &wire.FireEvent{}, Datacenter: dc})
 		require.Equal(t, dc, w.sent[i].Datacenter, "it goes to the gateways, and not to the server here")
 		require.EqualValues(t, sharedAddr, AddrInLabel(w.sent[i].To))
+	}
+	for _, first := range w.take() { // a first attempt only asks for the server's clock, and is safe to repeat
+		w.respond(n, first, &wire.Response{Code: wire.Late, Now: time.Minute})
 	}
 	sent := w.take()
 	n.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: sharedAddr})

@@ -139,9 +139,10 @@ export const key = {
     const Index = stored?.ModifyIndex ?? 0,
       ignored = Object.keys(others).find(name => !same(others[name], stored?.[name]));
     if (ignored) throw new Error(`A save cannot write ${ignored}. It writes only Key, Value, Flags and TTL.`);
-    if (stored && Value === (stored.Value ?? "") && same(Flags, stored.Flags) && TTL === (stored.TTL ?? "")) return true;
-    // A transaction takes keys that no URL can have, but its base64 makes a large value too large. It takes no TTL until
-    // an upgrade is finished.
+    if (stored && Value === (stored.Value ?? "") && same(Flags, stored.Flags) && TTL === (stored.TTL ?? ""))
+      return true;
+    // A transaction takes keys that no URL can have, but its base64 makes a large value too large. It takes no TTL
+    // until an upgrade is finished.
     if (!TTL && Value.length <= mostInTransaction) return transact([{ Verb: "cas", Key, Value, Flags, Index }], dc);
     const query = `?cas=${Index}&flags=${encode(Flags)}` + (TTL ? "&ttl=" + encode(TTL) : "");
     return ask("PUT", within("/v1/kv/" + keyPath(Key) + query, dc), bytesOf(Value));

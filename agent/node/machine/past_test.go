@@ -37,6 +37,7 @@ func TestPastPagesAreTheListOfThatMoment(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		g := newGuarded(t)
+		g.policy(acl.MayWrite)
 		g.apply(&catalog.TendHistory{Found: true})
 		g.chunkBytes = rapid.SampledFrom([]int{1, 20, 400}).Draw(t, "size of a page")
 		change := func() {
@@ -75,6 +76,7 @@ func TestPastPagesAreTheListOfThatMoment(t *testing.T) {
 // churned has 100 keys below k and 100 that its client may not read. Each has changed ten times since the moment.
 func churned(t *testing.T) (*guarded, catalog.Moment) {
 	g := newGuarded(t)
+	g.policy(acl.MayWrite)
 	g.apply(&catalog.TendHistory{Found: true})
 	for i := range 2200 {
 		g.write(fmt.Sprintf("%c/%02d", "kz"[i%2], i/2%100), fmt.Appendf(make([]byte, 100), "%d", i))
@@ -194,6 +196,7 @@ func meshEntry(t *testing.T) catalog.Command {
 func TestPagesOfPastKeysCanBeReadTwice(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
+	g.policy(acl.MayWrite)
 	g.apply(&catalog.TendHistory{Found: true})
 	g.chunkBytes = 1
 	for _, name := range []string{"k1", "k2", "k3"} {

@@ -65,7 +65,7 @@ var otherTopics = map[string]string{
 
 	"a saved keyring, whose remedy keyring_saved_test.go follows": "keyring-differs",
 
-	"ACL rules": "acl-rule-ignored policies-unchecked",
+	"ACL rules": "acl-rule-ignored policies-unchecked border-permission",
 
 	"DNS, whose remedy acl_hidden_test.go follows": "dns-token-denied",
 
