@@ -56,9 +56,6 @@ type Config struct {
 	// Quorums says which sets of voters elect a leader and commit an entry. If it is nil, majorities do. All servers
 	// need the same Quorums, also after a restart.
 	Quorums Quorums
-	// ShareEntries saves the copies of entries in New, Propose, Unapplied and Ready.Committed. The driver must then never
-	// change an entry or its data.
-	ShareEntries bool
 	// FaultPoints lets a simulator force rare code paths. Leave it nil in production.
 	FaultPoints FaultPoints
 	// Observe, if set, is called after each input, for tests. See rafttest.Judge.

@@ -131,6 +131,11 @@ func (c Configuration) search(id ID) (int, bool) {
 	return sort.Find(len(c.Servers), func(i int) int { return strings.Compare(string(id), string(c.Servers[i].ID)) })
 }
 
+func (c Configuration) clone() Configuration {
+	c.Servers = slices.Clone(c.Servers)
+	return c
+}
+
 // Bootstrap returns what the disks of every server of a new cluster must hold before its first start: term 1, and cfg
 // as the entry with index 1. The driver writes HardState and Entries durably and passes the result to New. Servers that
 // are bootstrapped with the same configuration get identical logs, so it does not matter how many of the servers are

@@ -3,7 +3,6 @@ package raft
 import (
 	"cmp"
 	"math"
-	"slices"
 	"time"
 
 	"concord/internal/invariant"
@@ -171,7 +170,8 @@ func (n *Node) appendOwn(e Entry) uint64 {
 // The command at index i succeeded when Ready.Committed has an entry with that index and this term. It failed for
 // certain, and may be proposed again, when Ready.Committed has that index with another term. Losing leadership
 // (Ready.RoleChange), or an index at or above Ready.DroppedFrom, shows neither success nor failure: another leader may
-// still commit the command. A driver that does not wait must say that the outcome is unknown.
+// still commit the command. A driver that does not wait must say that the outcome is unknown. The Node keeps data; do
+// not change it afterwards.
 //
 // Errors: ErrNotLeader, ErrTransferring, ErrStateless, ErrTooMuchUncommitted.
 func (n *Node) Propose(now time.Duration, data ...[]byte) (firstIndex, term uint64, err error) {
@@ -192,9 +192,6 @@ func (n *Node) Propose(now time.Duration, data ...[]byte) (firstIndex, term uint
 	}
 	firstIndex = n.log.last() + 1
 	for _, d := range data {
-		if !n.cfg.ShareEntries {
-			d = slices.Clone(d)
-		}
 		n.appendOwn(Entry{Type: EntryCommand, Data: d})
 	}
 	n.finish(Input{})

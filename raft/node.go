@@ -71,7 +71,6 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 	if rand == nil {
 		rand = prng.New(0).Fork(string(cfg.ID))
 	}
-	st.Config, st.Entries = st.Config.clone(), cfg.detach(st.Entries)
 	n := &Node{
 		cfg: cfg, rand: rand, now: now, timers: tick.New(timerCount), promised: cfg.promise(),
 		hs: st.HardState, role: Follower, stateless: st.Stateless,
@@ -174,10 +173,8 @@ func (n *Node) advance(now time.Duration) { n.now = max(n.now, now) }
 // Term returns the term of the entry at index, if it is still in memory.
 func (n *Node) Term(index uint64) (term uint64, ok bool) { return n.log.term(index) }
 
-// Unapplied returns the entries that were handed out to be written, and are not applied yet.
-func (n *Node) Unapplied() []Entry {
-	return n.cfg.detach(n.log.slice(n.log.applied+1, n.log.written+1))
-}
+// Unapplied returns the entries that were handed out to be written, and are not applied yet. They must not be changed.
+func (n *Node) Unapplied() []Entry { return n.log.slice(n.log.applied+1, n.log.written+1) }
 
 // Compacted reports that the driver deleted the log below firstIndex. The driver may do so up to the applied index, and
 // should keep the entries that followers will soon need (see Status.Followers). A follower further behind gets a

@@ -56,7 +56,7 @@ func (n *Node) finish(in Input) {
 }
 
 func (n *Node) observe(in Input) {
-	o := Observation{Input: in, Now: n.now, Status: n.Status(), Node: n, Forming: n.forming,
+	o := Observation{Input: in, Now: n.now, Status: n.status(), Node: n, Forming: n.forming,
 		Pending: Ready{Messages: n.out.messages, AfterPersist: n.out.afterPersist, Reads: n.out.reads}}
 	o.LeaseUntil, _ = n.lease()
 	if n.replacingLog() {

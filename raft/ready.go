@@ -96,7 +96,7 @@ func (n *Node) Ready() Ready {
 		o.writes = append(o.writes, w)
 	}
 	if hi := n.applicable(); n.log.applying < hi {
-		rd.Committed = n.cfg.detach(n.log.slice(n.log.applying+1, hi+1))
+		rd.Committed = n.log.slice(n.log.applying+1, hi+1)
 		n.log.applying = hi
 	}
 	if now := n.roleNow(); now != o.reported {

@@ -97,12 +97,18 @@ func (n *Node) Server(id ID) (Server, bool) { return n.config().Server(id) }
 
 // Status returns the server's present state. It allocates, so avoid it on hot paths.
 func (n *Node) Status() Status {
+	s := n.status()
+	s.Config = s.Config.clone()
+	return s
+}
+
+func (n *Node) status() Status {
 	cur := n.configs.current()
 	s := Status{
 		ID: n.cfg.ID, Role: n.role, Term: n.hs.Term, Leader: n.leader,
 		FirstIndex: n.log.first, LastIndex: n.log.last(), LastTerm: n.log.lastTerm(),
 		StableIndex: n.log.stable, CommitIndex: n.log.committed, AppliedIndex: n.log.applied,
-		Config: cur.config.clone(), ConfigIndex: cur.index, ConfigCommitted: cur.index <= n.log.committed,
+		Config: cur.config, ConfigIndex: cur.index, ConfigCommitted: cur.index <= n.log.committed,
 		LastContact: n.promise.news.last, Garbage: n.garbage, Stateless: n.stateless,
 		VotedFor: n.hs.VotedFor, ElectionDeadline: n.timers.At(timerElection),
 	}

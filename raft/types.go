@@ -264,7 +264,7 @@ type ChunkWrite struct {
 // The driver sends Messages at once. It writes HardState and Entries durably, in the order of the Readys. Entries
 // overwrite the log on disk, starting at the index of the first entry. Then the driver sends AfterPersist and calls
 // Node.Persisted(ID). A Ready may have AfterPersist and nothing to write. These messages still wait for the writes of
-// all earlier Readys. The driver only stores and sends Entries and messages, because their contents stay in the log.
+// all earlier Readys. The driver must not change entries, in Committed or elsewhere, because their contents stay in the log.
 type Ready struct {
 	ID           uint64 // counts up from 1
 	HardState    *HardState

@@ -109,7 +109,6 @@ func (s *server) resume() error {
 	s.directory.heard(s.self.ID, s.env.Self)
 	cfg := s.cfg.Raft
 	cfg.ID = s.self.ID
-	cfg.ShareEntries = true // the machine gets copies
 	if s.raft, err = raft.New(cfg, initial, s.env.Rand.Fork("raft"), s.now); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ package node
 func (n *Node) Reload(c Config) error {
 	n.begin()
 	c.ID, c.FaultPoints, c.Raft.Observe = n.cfg.ID, n.cfg.FaultPoints, n.cfg.Raft.Observe
-	c.Raft.ShareEntries = n.cfg.Raft.ShareEntries
 	c = c.WithDefaults()
 	if n.server != nil {
 		election, err := n.server.raft.Retime(n.now, c.Raft)

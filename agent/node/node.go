@@ -91,7 +91,6 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Raft.ShareEntries = true
 	n := &Node{cfg: cfg, env: env, rng: rng, roster: newRoster(), lists: lists.New(lists.MaxBytes)}
 	n.now, n.wall = env.Clocks()
 	n.clock = clock.New(rng.Fork("clock"))

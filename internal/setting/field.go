@@ -32,7 +32,7 @@ type Schema struct {
 
 // Raft and SWIM are the schemas of raft.Config and swim.Config. They hide what a driver gives each node.
 var (
-	Raft = Schema{Names: map[string]string{"ID": "-", "ShareEntries": "-"},
+	Raft = Schema{Names: map[string]string{"ID": "-"},
 		None: map[string]int64{"election-spread": raftNone, "max-clock-drift-percent": raftNone}}
 	SWIM = Schema{Names: map[string]string{"GossipNodes": "fanout", "ShareResults": "-",
 		"Name": "-", "ID": "-", "Addr": "-", "Former": "-", "Incarnation": "-", "EventClock": "-", "QueryClock": "-"},

@@ -87,6 +87,7 @@ func (m *member) config() swim.Config {
 // newNode returns a node at the member's address.
 func (m *member) newNode(name string, cfg swim.Config) *swim.Node {
 	cfg.Name, cfg.ID, cfg.Addr = name, "id-"+name, address(m.name)
+	cfg.ShareResults = true
 	if !m.unjudged {
 		m.judge = swimtest.NewJudge(name)
 		m.judge.Violated, m.judge.Waived, cfg.Observe = misjudged, m.variant.Waived, m.judge.Observe

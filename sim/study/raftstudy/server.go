@@ -37,7 +37,6 @@ func (s *server) start() (err error) {
 	cfg := s.c.configOf(s.index)
 	cfg.ID, s.wakes, s.view = s.id, raft.Never, raft.RoleChange{Role: raft.Follower, Term: s.saved.Term}
 	s.requests = requests{proposed: map[uint64]*request{}, asked: map[uint64]*request{}}
-	cfg.ShareEntries = true
 	s.Node, err = raft.New(cfg, s.reopen(), s.timeouts, s.Now())
 	return err
 }

@@ -19,7 +19,7 @@ var Subject = &study.Subject{
 		{Name: "concord", About: "the defaults of package raft", New: preset(raft.Config{})},
 		{Name: "paper", About: "figure 2 of the Raft paper, with timeouts of 150-300 ms", New: preset(raft.Paper())},
 	},
-	Names: map[string]string{"ID": "-", "ShareEntries": "-", "QuorumSizes": "quorums"},
+	Names: map[string]string{"ID": "-", "QuorumSizes": "quorums"},
 	Meanings: map[string]string{
 		"protocol": "what the servers run; docs/protocols.md says how to add your own",
 		"election-timeout": "shortest time without a leader before a campaign; the spread, the heartbeat interval and " +
