@@ -21,10 +21,15 @@ type misled struct {
 	network.Network
 	to    atomic.Pointer[sockets.Endpoint]
 	dials atomic.Int32
+	down  atomic.Pointer[func()] // if set, it runs in place of a dial, which then fails
 }
 
 func (m *misled) Dial(ctx context.Context, protocol, _ string, o network.Options) (net.Conn, error) {
 	m.dials.Add(1)
+	if down := m.down.Load(); down != nil {
+		(*down)()
+		return nil, context.DeadlineExceeded
+	}
 	return m.Network.Dial(ctx, protocol, string(m.to.Load().Address()), o)
 }
 
@@ -107,4 +112,23 @@ func TestAliasKeepsAllMessagesInOrder(t *testing.T) {
 		}
 	}
 	require.Empty(t, x.atSender, "no warning")
+}
+
+// Messages wait while their alias is dialled. So a name server that has stopped responding must be asked rarely.
+func TestAliasStaysInUseWhileDialsTimeOut(t *testing.T) {
+	t.Parallel()
+	x := newTrio(t)
+	const timeout = 200 * time.Millisecond
+	dialled := make(chan time.Time, 100)
+	for deadline := time.Now().Add(30 * time.Second); len(dialled) < 2; {
+		require.True(t, time.Now().Before(deadline), "the alias is not dialled again")
+		send(x.sender, "balancer.test:7000", "m")
+		require.Equal(t, "m", <-x.atWrong)
+		x.dns.down.Store(new(func() {
+			dialled <- time.Now()
+			time.Sleep(timeout)
+		}))
+	}
+	first := <-dialled
+	require.Greater(t, (<-dialled).Sub(first), 10*timeout)
 }

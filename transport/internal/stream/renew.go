@@ -112,11 +112,15 @@ func (p *peer) replace(old *conn) *conn {
 	if time.Now().Before(p.retryAt) {
 		return old
 	}
+	began := time.Now()
 	c, err := p.connect(versionOf(p.key.class))
 	if err != nil {
 		p.retryAt = time.Now().Add(p.t.cfg.BackoffMax)
 		if p.t.cfg.Endpoint && errors.Is(err, errAddress) {
 			old.Close()
+		} else if p.t.cfg.Endpoint { // messages wait during each try, so tries get a tenth of the time at most
+			old.old.Store(false)
+			time.AfterFunc(10*time.Since(began), func() { old.old.Store(true) })
 		}
 		return old
 	}
