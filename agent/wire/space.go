@@ -29,6 +29,7 @@ func (s *Space) Fields(c *field.Coder) {
 	c.Int64(&s.Compaction)
 	c.Int64(&s.Grown)
 	c.Bool(&s.Refusing)
+	c.Rare()
 	c.Int64(&s.StateBytes)
 }
 
