@@ -112,7 +112,7 @@ func (l *State) compareChecks(list []*catalog.HealthCheck) {
 		l.endClaim(groupCheck, id)
 		if l.cfg.Server && r.ServiceID == catalog.ConsulServiceID {
 			l.sync.serverChecks = append(l.sync.serverChecks, id)
-		} else if l.checks[id] == nil && id != serfKey && !IsStrandedCheck(r) {
+		} else if l.checks[id] == nil && id != serfKey && !l.needsStranded(r) {
 			ghost := &check{record: *r, deleted: true}
 			l.checks[id] = ghost
 			l.joinService(ghost)

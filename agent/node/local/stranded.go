@@ -73,3 +73,10 @@ func StrandedCheck(serviceID string) *catalog.HealthCheck {
 func IsStrandedCheck(c *catalog.HealthCheck) bool {
 	return c.CheckID == strandedCheckPrefix+c.ServiceID
 }
+
+// needsStranded tells whether a record is the leader's check for a service that is still stranded. The agent removes any
+// other such check, because the present leader may not know these checks.
+func (l *State) needsStranded(c *catalog.HealthCheck) bool {
+	s := l.services[keyOf(c.ServiceID)]
+	return s != nil && s.stranded && IsStrandedCheck(c)
+}

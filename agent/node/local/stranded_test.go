@@ -52,3 +52,13 @@ func TestClaimedServiceIsNeverStranded(t *testing.T) {
 	stranded, _ := g.l.Stranded(100)
 	require.Empty(t, stranded)
 }
+
+// A leader of concord.7 leaves the check in the catalog.
+func TestAgentWithATokenRemovesTheLeadersCheck(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	check := StrandedCheck("web")
+	w.oracle.checks[check.CheckID] = check
+	w.advance(3 * time.Minute)
+	require.NotContains(t, w.oracle.checks, check.CheckID)
+}
