@@ -200,6 +200,7 @@ func (c authorizedChange) AddCheck(def local.CheckDefinition) error {
 }
 
 func (c authorizedChange) RemoveCheck(id string) error {
+	id = c.state.RemovalTarget(id)
 	if err := c.needCheck(id); err != nil {
 		return err
 	}

@@ -224,6 +224,9 @@ func (l *State) dropCheck(id key) {
 	}
 	l.forgetAlias(id)
 	delete(l.sharing, id)
+	if rival := l.check(keyOf(c.def.givenID())); rival != nil && rival.def.ID != c.def.givenID() {
+		rival.contested = true
+	}
 	l.runnersDirty[id] = struct{}{}
 	c.deleted, c.inSync, c.deferred, c.attempts = true, false, false, attempts{caller: l.sync.await.caller}
 	l.enqueue(c.group())

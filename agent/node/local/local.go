@@ -46,6 +46,7 @@ type State struct {
 
 	aliasesStale bool // a check changed that an alias may follow
 	reviving     bool // checks that are added now were registered earlier, and start as critical
+	restoring    bool // it is still open which of the IDs that differ only in case stand by
 	sync         syncer
 	address      address
 

@@ -169,7 +169,7 @@ func (op *PersistOp) exactID() string {
 // everything that was accepted once, whatever the present rules for registrations are. If a service or check is also in
 // the configuration, that one counts, and the other is removed from the disk. So is a check whose service is gone.
 func (l *State) Restore(now time.Duration, p Persisted) {
-	l.now, l.reviving = now, true
+	l.now, l.reviving, l.restoring = now, true, true
 	for _, id := range p.Unreadable {
 		l.unrestored[keyOf(id)] = true
 	}
@@ -189,6 +189,7 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 		}
 	}
 	l.reactivateChecks(p.Ports.Active.Checks)
+	l.restoring = false
 	l.promote()
 	l.reviving = false
 	l.ports = p.Ports

@@ -213,6 +213,13 @@ func (l *State) promote() {
 		id := keyOf(c.def.ID)
 		if l.check(id) == nil && id != serfKey && l.standbyService(c.def.ServiceID) == nil {
 			l.activateCheck(c)
+		} else if holder := l.holder(&c.def); holder != nil && !(holder.fromConfig && c.fromConfig) {
+			l.forgetChecks(func(other standbyCheck) bool { return other.def.ID == c.def.ID })
+			if !c.fromConfig {
+				c.def = l.named(c.def)
+				l.persistCheck(keyOf(c.def.ID))
+			}
+			l.activateCheck(c)
 		}
 		if active := l.check(id); active != nil {
 			active.contested = true

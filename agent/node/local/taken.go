@@ -38,10 +38,15 @@ func (d *CheckDefinition) sameOwner(other *CheckDefinition) bool {
 	return keyOf(d.ServiceID) == keyOf(other.ServiceID)
 }
 
-// holder returns another owner's check with exactly the ID of a definition, or nil.
+// collides tells whether two owners want one ID in the catalog. Another letter case counts only between services.
+func (d *CheckDefinition) collides(other *CheckDefinition) bool {
+	return !d.sameOwner(other) && (d.ID == other.ID || d.ServiceID != "" && other.ServiceID != "")
+}
+
+// holder returns another owner's check with the ID of a definition, or nil.
 func (l *State) holder(def *CheckDefinition) *check {
-	if c := l.check(keyOf(def.ID)); c != nil && c.def.ID == def.ID && !c.def.sameOwner(def) && !c.def.ofAgent &&
-		!isMaintenance(def.ID) {
+	if c := l.check(keyOf(def.ID)); c != nil && c.def.collides(def) && !c.def.ofAgent && !isMaintenance(def.ID) &&
+		!isMaintenance(c.def.ID) && (c.def.ID == def.ID || !l.restoring && l.standbyService(def.ServiceID) == nil) {
 		return c
 	}
 	return nil
@@ -65,23 +70,26 @@ func (l *State) renameHolder(def *CheckDefinition) {
 		return
 	}
 	renamed := c.def.renamed()
-	renamed.SharesHeartbeats = renamed.SharesHeartbeats && !c.critical
+	renamed.SharesHeartbeats = renamed.SharesHeartbeats && (!c.critical || c.def.ID != def.ID)
 	l.log(LevelInfo, "Renamed a check, because another check has its ID", "check", def.ID, "service", renamed.ServiceID,
 		"new_id", renamed.ID)
 	if l.putCheck(renamed, c.bundled, false); !c.bundled {
 		l.persistCheck(keyOf(renamed.ID))
 	}
+	if c.def.ID != def.ID { // or it would also stand by
+		l.dropCheck(c.key())
+	}
 }
 
 // renameInFiles renames each check of a service whose ID the configuration defines later for another owner.
 func renameInFiles(services []ServiceDefinition, checks []CheckDefinition) {
-	last := map[string]*CheckDefinition{}
+	later := map[key][]*CheckDefinition{}
 	review := func(list []CheckDefinition) {
 		for i := range slices.Backward(list) {
-			if def, later := &list[i], last[list[i].ID]; later == nil {
-				last[def.ID] = def
-			} else if def.ServiceID != "" && !def.sameOwner(later) {
+			if def, id := &list[i], keyOf(list[i].ID); def.ServiceID != "" && slices.ContainsFunc(later[id], def.collides) {
 				*def = def.renamed()
+			} else {
+				later[id] = append(later[id], def)
 			}
 		}
 	}
@@ -97,7 +105,9 @@ func (l *State) predecessorFor(def *CheckDefinition) *predecessor {
 	for _, id := range []string{def.ID, def.givenID(), def.renamed().ID} {
 		if p := l.predecessorOf(keyOf(id)); p != nil && p.def.ID == id && p.def.sameOwner(def) {
 			own := *p
-			own.def.ID = def.ID
+			if own.def.ID = def.ID; id != def.ID {
+				own.record.ExposedPort = 0 // it belongs to the other ID
+			}
 			return &own
 		}
 	}
@@ -118,6 +128,9 @@ func (l *State) resumeRenamed(stored []*catalog.HealthCheck) {
 	for _, id := range sortedKeys(l.checks) {
 		if c := l.check(id); c != nil && c.untried && status[id] == "" && status[keyOf(c.def.givenID())] == catalog.HealthPassing {
 			c.record.Status, l.aliasesStale = catalog.HealthPassing, true
+			if c.def.Kind() == KindTTL {
+				l.persistState(id)
+			}
 		}
 	}
 }
@@ -126,14 +139,27 @@ func (l *State) resumeRenamed(stored []*catalog.HealthCheck) {
 // that were renamed from it. Their programs know only the ID that they have chosen.
 func (l *State) HeartbeatTargets(id string) (ids []string) {
 	for _, k := range sortedKeys(l.sharing) {
-		if c := l.check(k); keyOf(c.def.givenID()) == keyOf(id) && k != keyOf(id) {
+		if c := l.check(k); c.def.givenID() == id && k != keyOf(id) {
 			ids = append(ids, c.def.ID)
 		}
 	}
-	if c, _ := l.Check(id); ids == nil || c.Definition.Kind() == KindTTL {
+	if c, _ := l.Check(id); ids == nil || c.Definition.ID == id && c.Definition.Kind() == KindTTL {
 		ids = slices.Insert(ids, 0, id)
 	}
 	return ids
+}
+
+// RemovalTarget returns the check that a deregistration of an ID means. If another check has the ID in another letter
+// case, that is the check that was renamed from exactly this ID.
+func (l *State) RemovalTarget(id string) string {
+	if c, ok := l.Check(id); ok && c.Definition.ID != id {
+		for _, k := range sortedKeys(l.checks) {
+			if c := l.check(k); c != nil && c.def.givenID() == id {
+				return c.def.ID
+			}
+		}
+	}
+	return id
 }
 
 // SharedHeartbeats returns the renamed checks that get the heartbeats of another check, too.

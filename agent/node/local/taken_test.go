@@ -14,7 +14,11 @@ func probed(name string) ServiceDefinition {
 }
 
 func probeOf(service string) CheckDefinition {
-	return CheckDefinition{ID: "health", Name: "health", ServiceID: service, TCP: service + ":1", Interval: time.Second}
+	id := "health"
+	if service == "API" {
+		id = "Health"
+	}
+	return CheckDefinition{ID: id, Name: "health", ServiceID: service, TCP: service + ":1", Interval: time.Second}
 }
 
 // statuses are those of the catalog, by service. No service has two checks.
@@ -39,6 +43,15 @@ func (x *installation) probe(results map[string]string) {
 
 func TestServicesThatShareACheckIDKeepTheirChecks(t *testing.T) {
 	t.Parallel()
+	checkSharedID(t, "api")
+}
+
+func TestServicesKeepChecksWhoseIDsDifferInCase(t *testing.T) {
+	t.Parallel()
+	checkSharedID(t, "API")
+}
+
+func checkSharedID(t *testing.T, api string) {
 	ways := map[string]func(*installation, string){
 		"the API": func(x *installation, name string) { x.do(x.local.AddService(x.now, probed(name))) },
 		"the API, replacing checks": func(x *installation, name string) {
@@ -65,17 +78,17 @@ func TestServicesThatShareACheckIDKeepTheirChecks(t *testing.T) {
 		for second, addAPI := range ways {
 			for _, web := range []string{catalog.HealthPassing, catalog.HealthCritical} {
 				t.Run(first+", then "+second+", "+web, func(t *testing.T) {
-					x, want := install(t), map[string]string{"web": web, "api": catalog.HealthPassing}
+					x, want := install(t), map[string]string{"web": web, api: catalog.HealthPassing}
 					addWeb(x, "web")
 					x.probe(want)
-					addAPI(x, "api")
+					addAPI(x, api)
 					require.Equal(t, web, x.statuses()["web"], "before any further result")
 					x.probe(want)
-					for _, event := range []func(){x.reload, func() { addWeb(x, "web") }, func() { addAPI(x, "api") }, x.restart} {
+					for _, event := range []func(){x.reload, func() { addWeb(x, "web") }, func() { addAPI(x, api) }, x.restart} {
 						event()
 						require.Equal(t, want, x.statuses())
 					}
-					want["web"], want["api"] = catalog.HealthWarning, catalog.HealthCritical
+					want["web"], want[api] = catalog.HealthWarning, catalog.HealthCritical
 					x.probe(want)
 					require.Equal(t, want, x.statuses())
 				})
@@ -129,4 +142,32 @@ func TestHeartbeatsReachRenamedChecks(t *testing.T) {
 	x.do(x.local.RemoveService(x.now, "green"))
 	require.Equal(t, []string{"beat:of:blue"}, x.local.HeartbeatTargets("beat"), "after a rollback")
 	require.Empty(t, x.local.SharedHeartbeats())
+}
+
+func TestLetterCaseTellsRenamedChecksApart(t *testing.T) {
+	t.Parallel()
+	x := install(t)
+	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "web", Checks: []CheckDefinition{{ID: "Beat", TTL: time.Minute}}}))
+	x.do(x.local.SetTTL(x.now, "Beat", catalog.HealthCritical, ""))
+	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "api", Checks: []CheckDefinition{{ID: "beat", TTL: time.Minute}}}))
+	x.restart()
+	require.Equal(t, []string{"Beat:of:web"}, x.local.HeartbeatTargets("Beat"))
+	require.Equal(t, []string{"beat"}, x.local.HeartbeatTargets("beat"))
+	require.Empty(t, x.local.SharedHeartbeats())
+
+	x.do(x.local.RemoveCheck(x.now, x.local.RemovalTarget("Beat")))
+	require.Error(t, x.local.RemoveCheck(x.now, x.local.RemovalTarget("Beat")), "the client repeats its deregistration")
+	require.Equal(t, []string{"beat/api"}, x.checkIDs())
+}
+
+func TestTTLCheckThatIsRenamedAtAStartKeepsItsStatus(t *testing.T) {
+	t.Parallel()
+	x := install(t)
+	x.do(x.local.AddService(x.now, ServiceDefinition{Name: "web", Checks: []CheckDefinition{{ID: "health", TTL: time.Hour}}}))
+	x.do(x.local.SetTTL(x.now, "health", catalog.HealthPassing, ""))
+	x.services = []ServiceDefinition{probed("api")}
+	for range 2 {
+		x.restart()
+		require.Equal(t, catalog.HealthPassing, x.statuses()["web"])
+	}
 }
