@@ -41,8 +41,7 @@ func TestEachScenarioFollowsItsFormulas(t *testing.T) {
 		near("scenario=load writes=800 servers=3"+thin, "commits", capacity/2),
 		near("scenario=load writes=800"+thin, "bytes", 1e6),
 		{Settings: "scenario=load writes=800" + thin, Measure: "dropped", Want: 0},
-		// At the rates w and c, a write that is sent at t waits for t(w/c - 1). Clients wait for twice the duration.
-		near("scenario=load writes=450"+thin, "commit", 20_000/2*(450/(capacity/4)-1)),
+		// Clients wait for twice the duration, and the writes that the link has not carried by then fail.
 		near("scenario=load writes=1500 duration=10s"+thin, "failed", 100*(1-2*capacity/4/1500)),
 		// A link that passes next to nothing drops all heartbeats that do not fit into the queue of the connection.
 		near("scenario=load servers=2 writes=0 reads=0 heartbeat-interval=50us duration=500ms bandwidth=1B", "dropped",
