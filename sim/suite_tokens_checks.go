@@ -111,9 +111,9 @@ func (x *tokenHost) owed() (debts []string) {
 	return append(debts, x.owedForChecks(node, checks)...)
 }
 
-// owedForFailure is the debt for an instance that is critical at its agent, and healthy in the catalog. Each of the
-// tokens here may mark or remove it, and without a valid token the leader marks it.
-func (x *tokenHost) owedForFailure(s *local.Service, checks []local.Check, fails bool) []string {
+// owedForFailure are the debts for an instance that is critical at its agent, which has not told the catalog. Each of the
+// tokens here may mark or remove it. Without a valid token the leader marks it, and the agent reports the denial.
+func (x *tokenHost) owedForFailure(s *local.Service, checks []local.Check, fails bool) (debts []string) {
 	a := x.host.node.Agent()
 	tokens := []string{x.tokenOf(s), a.Tokens().Agent, a.Tokens().Default, a.Tokens().Configured}
 	for _, c := range checks {
@@ -121,21 +121,26 @@ func (x *tokenHost) owedForFailure(s *local.Service, checks []local.Check, fails
 			fails, tokens = fails || c.Check.Status == catalog.HealthCritical, append(tokens, string(c.Definition.Token))
 		}
 	}
-	answer, _ := x.w.readLeader(&catalog.HealthServiceQuery{Service: s.Service.Service, PassingOnly: true})
-	healthy, _ := answer.Value.([]*catalog.CheckServiceNode)
-	here := func(h *catalog.CheckServiceNode) bool { return h.Node.Node == x.host.name }
-	switch {
-	case !fails || !slices.ContainsFunc(healthy, here):
+	answer, _ := x.w.readLeader(&catalog.HealthServiceQuery{Service: s.Service.Service})
+	all, _ := answer.Value.([]*catalog.CheckServiceNode)
+	at := slices.IndexFunc(all, func(h *catalog.CheckServiceNode) bool { return h.Node.Node == x.host.name })
+	if !fails || at < 0 || slices.ContainsFunc(all[at].Checks, func(c *catalog.HealthCheck) bool {
+		return c.Status != catalog.HealthPassing && !local.IsStrandedCheck(c)
+	}) {
 		return nil
-	case slices.ContainsFunc(tokens, x.valid):
-		return []string{debtFailing + s.Service.ID}
+	}
+	if !slices.ContainsFunc(all[at].Checks, local.IsStrandedCheck) {
+		debts = append(debts, debtFailing+s.Service.ID)
+	}
+	if slices.ContainsFunc(tokens, x.valid) {
+		return debts
 	}
 	x.w.cover("a failing instance has no token left")
 	if x.tokens[agentRole].dead &&
 		!slices.ContainsFunc(a.Denials(), func(d local.Denial) bool { return d.Role == local.RoleAgent }) {
-		return []string{debtReport + "the agent's, which could remove " + s.Service.ID}
+		debts = append(debts, debtReport+"the agent's, which could remove "+s.Service.ID)
 	}
-	return []string{debtFailing + s.Service.ID}
+	return debts
 }
 
 func (x *tokenHost) owedForChecks(node *catalog.NodeServices, checks []local.Check) (debts []string) {
