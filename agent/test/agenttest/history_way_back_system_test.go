@@ -93,7 +93,7 @@ func TestARenamedInstanceHidesItsFormerOutput(t *testing.T) {
 	Run(t, func(w *World) {
 		_, a := w.recording(Spec{ACL: true})
 		a.Put("/v1/acl/policy", `{"Name":"pub",
-			"Rules":"service \"pub\" { policy = \"read\" }\nnode \"e\" { policy = \"read\" }"}`)
+			"Rules":"service \"pub\" { policy = \"write\" }\nnode \"e\" { policy = \"read\" }"}`)
 		reader := a.create("/v1/acl/token", `{"Policies":[{"Name":"pub"}]}`).SecretID
 		for _, step := range [][]any{{"priv", "critical", "hidden"}, {"pub", "passing", "open"}, {"pub", "warning", ""}} {
 			a.Put("/v1/catalog/register", fmt.Sprintf(`{"Node":"e","Address":"192.0.2.9","Service":{"ID":"i","Service":%q},

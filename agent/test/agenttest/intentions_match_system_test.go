@@ -30,8 +30,8 @@ func TestMatchOfManySources(t *testing.T) {
 			r := a.Do(time.Minute, "GET", "/v1/connect/intentions/match?by=source&name="+strings.Join(names, "&name="), "",
 				"X-Consul-Token", token.SecretID)
 			require.Equal(w, status, r.Status, r.Body)
-			require.Empty(w, r.Header.Get("X-Consul-Results-Filtered-By-ACLs"))
 			if r.OK() {
+				require.Equal(w, "true", r.Header.Get("X-Consul-Results-Filtered-By-ACLs"), "the source * is hidden")
 				require.NoError(w, json.Unmarshal([]byte(r.Body), &found))
 			}
 			return found

@@ -74,12 +74,14 @@ var storedPaths = []string{"kv/app?recurse", "kv/%2F?recurse", "kv/names?recurse
 
 func storedAt(p *testcluster.Agent, path string) string {
 	_, _, out, err := p.Try("GET", "/v1/"+path, nil)
-	out = keyTTLs.ReplaceAll(out, nil)
+	if strings.HasPrefix(path, "kv/") {
+		out = keyTTLs.ReplaceAll(out, nil)
+	}
 	return indexes.ReplaceAllString(withoutUses(fmt.Sprintf("%s%v", busy.Without(out), err)), "")
 }
 
 // keyTTLs are those of keys, which the last release does not show.
-var keyTTLs = regexp.MustCompile(`,\s*"TTL":\s*"24h0m0s"`)
+var keyTTLs = regexp.MustCompile(`,\s*"TTL":\s*"\w+"`)
 
 // stored are the answers to all of storedPaths.
 func stored(p *testcluster.Agent) map[string]string {

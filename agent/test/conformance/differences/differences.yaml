@@ -784,6 +784,13 @@
   concord: counts instances, and sets the TC bit if the records of one do not fit
   reason: a client cannot use CNAMEs without an address
 
+- id: three-voters
+  section: Clusters
+  subject: a dead server among three voters, with a `min_quorum` of 0
+  consul: is removed
+  concord: keeps its vote until it is replaced
+  reason: two voters need the same quorum as three, and the server can help as soon as it returns
+
 - id: rejoin-age
   section: Clusters
   subject: '`server_rejoin_age_max`'
@@ -1013,7 +1020,7 @@
   consul: the flag is ignored
   concord: refused
   reason: the write would lose its condition, or a token its expiry
-  checked: Nomad runs `connect envoy` with flags only, and the other four run no command
+  checked: Nomad runs `connect envoy` with flags only
 
 - id: kv-delete-without-key
   section: Commands and configuration
@@ -1277,6 +1284,20 @@
   concord: also need `mesh:write`, as in Consul 2.0.4
   reason: they run in the callers' proxies
   checked: Nomad's own settings (envoy_stats_tags, envoy_gateway_*) are none of these; a job that has raw resources needs the permission
+
+- id: border-permission
+  section: The service mesh
+  subject: the first mesh gateway with a name; a new target of an exported service
+  consul: need `service:write`
+  concord: '[also need `mesh:write`](acl-rules.md#writes-that-move-the-clusters-border)'
+  reason: they decide about the calls of other services
+
+- id: wildcard-source
+  section: The service mesh
+  subject: an intention with the source `*`
+  consul: shown to a token that may read any service's intentions
+  concord: shown only to a token that may read the destination's intentions
+  reason: its conditions may be secret
 
 - id: redirect-to-peer
   section: The service mesh
