@@ -133,5 +133,7 @@ func TestBrokenLinksAreLoud(t *testing.T) {
 		two.awaitFinding("datacenter-unreachable", asRoot)
 		two.awaitGauge(0, "federation.servers", "dc1")
 		two.awaitGauge(0, "leader.replication.federation-state.status")
+		one.Start()
+		two.awaitGauge(1, "federation.servers", "dc1")
 	})
 }
