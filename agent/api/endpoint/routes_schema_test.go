@@ -25,6 +25,7 @@ func TestSchemasLackNoField(t *testing.T) {
 	require.Greater(t, len(structs), 200)
 	delete(structs, reflect.TypeFor[catalog.ConfigEntry]()) // its kinds describe it
 	delete(structs, reflect.TypeFor[serviceBody]())         // package local decodes it: see TestRegistrationsAreDecoded
+	delete(structs, reflect.TypeFor[checkBody]())           // likewise
 	for s := range structs {
 		v := reflect.New(s)
 		setFields(v.Elem())
