@@ -108,9 +108,11 @@ func (c *repairCluster) promote() {
 	c.settle()
 }
 
-// removeDead leaves a failed server to autopilot.
+// removeDead leaves a failed server to autopilot, which removes it only if three voters remain.
 func (c *repairCluster) removeDead() {
 	c.build()
+	c.start(c.spare())
+	c.settle()
 	c.begin()
 	c.stop(c.hosts[0])
 	c.settle()
