@@ -19,8 +19,8 @@ var Cache = []Mutant{
 		Old: "	c.applying = true\n", New: ""},
 	{Name: "key-outlives-write", What: "a key is kept although a write ended while it was read", File: cacheFile,
 		Old: "	c.version++ // an evaluation", New: "	// an evaluation"},
-	{Name: "rights-older-than-key", What: "a key that was written during its read is shown with the earlier rights",
-		File: "agent/node/machine/rights.go", Old: "} else if after.Index >", New: "} else if applied > known && after.Index >"},
+	{Name: "key-newer-than-state", What: "a key that was written during its read comes with the earlier TTL and index",
+		File: "agent/node/machine/cache_keys.go", Old: " || e.ModifyIndex > applied", New: ""},
 	{Name: "key-kept-during-write", What: "a key is kept that was read just before its commit",
 		File: "agent/node/machine/cache_keys.go", Old: " && !c.applying", New: ""},
 }

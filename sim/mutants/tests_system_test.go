@@ -31,7 +31,7 @@ func TestLabFindsTheBugsOfTheDriver(t *testing.T) {
 
 func TestTestsFindTheBugsOfTheCacheAndOfCosts(t *testing.T) {
 	p := plantInTests(t, "./agent/node/machine", slices.Concat(Cache, Costs))
-	p.hunt(Cache, failedTest, "-test.run=CacheDuringWrites|CacheAroundACommit|KeyNewerThanTheRights")
+	p.hunt(Cache, failedTest, "-test.run=CacheDuringWrites|CacheAroundACommit|KeyIsOfTheState")
 	p.hunt(Costs, failedTest, "-test.run=Room|ShareAScan|PermissionFirst")
 }
 

@@ -26,7 +26,7 @@ func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (cat
 	if err != nil {
 		return answer, applied, err
 	}
-	after, _, err := m.Read(query) // even if applied has not grown: a key may be newer than that says
+	after, _, err := m.Read(query)
 	if err != nil {
 		return catalog.Answer{}, applied, err
 	}

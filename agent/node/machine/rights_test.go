@@ -126,7 +126,19 @@ func (s *overtaken) Get(key []byte) ([]byte, bool, error) {
 	return s.Store.Get(key)
 }
 
-// A single key is read without a snapshot, so its value can be newer than the index that comes with it.
+// A single key is read without a snapshot. Its TTL and its reader's rights fit only if it is of the state that is named.
+func TestAKeyIsOfTheStateThatComesWithIt(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	g.set("old")
+	g.st = &overtaken{g.st, func() { g.set("new") }}
+	a, applied, err := g.Read(&catalog.KVGetQuery{Key: "k"})
+	require.NoError(t, err)
+	e := a.Value.(*catalog.DirEntry)
+	require.Equal(t, "new", string(e.Value))
+	require.Equal(t, e.ModifyIndex, applied)
+}
+
 func TestAKeyNewerThanTheRightsIsHidden(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
