@@ -34,14 +34,21 @@ func TestARestartWithinTheProcessWaitsForSpace(t *testing.T) {
 	require.NoError(t, os.Remove(pid))
 	require.ErrorIs(t, os.WriteFile(other, make([]byte, 2<<20), 0o600), syscall.ENOSPC)
 
-	floodDisks(t, p)
-	p.Must("DELETE", "/v1/kv/flood/?recurse", nil)
-	testcluster.Eventually(t, "the restart finds no space", func() string {
-		if !strings.Contains(small.Log(), "too full for the restart") {
-			return "an error in the log"
-		}
-		return ""
-	}, small.Process)
+	// The server restarts only if its state is in the way. If the leader's snapshot fits beside it first, it rightly keeps it.
+	restarts := func() bool { return strings.Contains(small.Log(), "too full for the restart") }
+	installed := func() int { return strings.Count(small.Log(), "installed remote snapshot") }
+	for flood := 0; !restarts(); flood++ {
+		require.Less(t, flood, 6, "its state is never in the way")
+		before := installed()
+		floodDisks(t, p)
+		p.Must("DELETE", "/v1/kv/flood/?recurse", nil)
+		testcluster.Eventually(t, "the restart finds no space, or the server catches up", func() string {
+			if !restarts() && installed() == before {
+				return "neither in the log"
+			}
+			return ""
+		}, small.Process)
+	}
 	require.NoError(t, os.Remove(other))
 	awaitAnswer(t, small, "GET", "/v1/agent/ready", nil)
 	require.FileExists(t, pid)
