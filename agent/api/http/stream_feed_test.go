@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +31,7 @@ type slowList struct {
 	index   int
 	changed chan struct{}
 	spent   time.Duration
+	reading atomic.Bool
 }
 
 func (l *slowList) change() {
@@ -47,7 +49,9 @@ func (l *slowList) read(ctx context.Context, r wire.Read) *wire.Response {
 		index, changed := l.index, l.changed
 		l.mu.Unlock()
 		if uint64(index) > r.MinIndex {
+			l.reading.Store(true)
 			time.Sleep(l.took)
+			l.reading.Store(false)
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			if !l.waits {
@@ -210,6 +214,10 @@ func TestFirstChangeIsShownAtOnce(t *testing.T) {
 		}
 		for range 3 {
 			time.Sleep(time.Hour)
+			if synctest.Wait(); list.reading.Load() { // a calm feed also reads, at random times
+				time.Sleep(list.took)
+				synctest.Wait()
+			}
 			shows(list.took)
 			shows(time.Second / 2)
 		}
