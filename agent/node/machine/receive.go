@@ -19,7 +19,7 @@ var ErrNoRoom = errors.New("the disk has no room for the snapshot")
 
 // Limited are Stores on a disk that may fill up.
 type Limited interface {
-	// Fits tells whether a fresh store may take so many more bytes.
+	// Fits tells whether a fresh store may take so many more bytes. fresh is nil for one that is yet to be opened.
 	Fits(fresh store.Store, bytes int) bool
 	// Discard frees the space of a fresh store that is closed.
 	Discard(fresh store.Store)
@@ -114,8 +114,11 @@ func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
 		return m.installSpare(w.Meta)
 	}
 	if len(w.Cursor) == 0 {
-		if err := m.receive.abandon(); err != nil {
+		if err := m.receive.discard(m.stores); err != nil {
 			return err
+		}
+		if !m.fits(w.Chunk) { // the opening of a store would wait for space
+			return ErrNoRoom
 		}
 		st, err := m.stores.Fresh()
 		if err != nil {
@@ -127,7 +130,7 @@ func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
 	if r.st == nil || r.has.Index != w.Meta.Index || !bytes.Equal(r.has.Next, w.Cursor) {
 		return fmt.Errorf("receive snapshot: chunk does not follow on the last one: %w", ErrSnapshotGone)
 	}
-	if disk, ok := m.stores.(Limited); ok && !disk.Fits(r.st, len(w.Chunk)) {
+	if !m.fits(w.Chunk) {
 		return errors.Join(ErrNoRoom, r.discard(m.stores))
 	}
 	if err := r.write(w); err != nil {
@@ -137,6 +140,11 @@ func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
 		return nil
 	}
 	return m.adopt(w.Meta)
+}
+
+func (m *Machine) fits(chunk []byte) bool {
+	disk, limited := m.stores.(Limited)
+	return !limited || disk.Fits(m.receive.st, len(chunk))
 }
 
 func (r *receiver) write(w raft.ChunkWrite) error {

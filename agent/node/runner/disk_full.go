@@ -82,7 +82,12 @@ func (v Volume) ExplainStart(dir string, err error) error {
 func (s *diskStores) Fits(fresh store.Store, bytes int) bool {
 	// Files have indexes, and take whole blocks.
 	written := func(bytes int64) int64 { return bytes + bytes/8 }
-	unflushed := func(st store.Store) int64 { return st.(store.OnDisk).Usage().Unflushed }
+	unflushed := func(st store.Store) int64 {
+		if st == nil {
+			return 0
+		}
+		return st.(store.OnDisk).Usage().Unflushed
+	}
 	fits := func(more, keptFiles int64) bool {
 		needed := written(more+unflushed(fresh)) + unflushed(*s.current.Load())
 		disk := s.volume.reserve.refill()
