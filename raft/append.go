@@ -6,6 +6,9 @@ func (n *Node) onAppend(m *Message) {
 		return
 	}
 	n.promise.news.committed(m, n.now, n.log.applied)
+	if len(m.Disks) > 0 && n.log.last() > 0 { // an empty server may yet join another cluster
+		n.witness(m.Disks)
+	}
 	if n.replacingLog() {
 		// A snapshot is about to replace the log: take no entries, but confirm the contact.
 		n.reply(Message{Type: MsgAppendReply, To: m.From, SentAt: m.SentAt, Round: m.Round, PrevIndex: m.PrevIndex})

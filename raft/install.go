@@ -191,6 +191,7 @@ func (n *Node) chunkWritten(in *incoming, w ChunkWrite, err error) {
 		} else {
 			n.install(w.Meta)
 		}
+		n.endRollback()
 		if n.timers.At(timerElection) == Never { // it has stopped for a nonvoter, which the snapshot may have promoted
 			n.resetElectionTimer()
 		}

@@ -65,6 +65,7 @@ type entryID struct{ index, term uint64 }
 func (n *Node) becomeLeader() {
 	n.role, n.leader = Leader, n.cfg.ID
 	n.timers.Clear(timerElection)
+	n.timers.Clear(timerWitness)
 	n.lead = &leadership{termStart: n.log.last() + 1, leaseAfter: n.now - 1}
 	n.incoming = nil
 	n.lead.since = n.now
@@ -254,11 +255,12 @@ func (n *Node) heartbeatTimeout() {
 		return
 	}
 	n.timers.Set(timerHeartbeat, n.now+n.cfg.HeartbeatInterval)
+	n.witnessMembers()
 	for _, f := range n.lead.followers {
 		if f.snap != nil {
 			n.retrySnapshot(f)
 		}
-		n.sendHeartbeat(f)
+		n.sendHeartbeat(f, n.witnessed)
 	}
 	if f := n.follower(n.lead.transferee); f != nil {
 		n.tryTransfer(f)
@@ -268,20 +270,20 @@ func (n *Node) heartbeatTimeout() {
 
 func (n *Node) heartbeats() {
 	for _, f := range n.lead.followers {
-		n.sendHeartbeat(f)
+		n.sendHeartbeat(f, nil)
 	}
 }
 
 // sendHeartbeat sends an AppendEntries without entries. The follower answers it at once, whatever its disk does. It
 // tells of no higher commit index than the follower's log is known to match.
-func (n *Node) sendHeartbeat(f *follower) {
+func (n *Node) sendHeartbeat(f *follower, disks []Reach) {
 	prev := f.Match // it may overtake later entries, so it cannot ask about them
 	term, ok := n.prevTerm(f, prev)
 	if !ok {
 		prev, term = 0, 0
 	}
 	f.sentCommit = min(f.Match, n.log.committed)
-	n.sendAsLeader(Message{Type: MsgAppend, To: f.id, PrevIndex: prev, PrevTerm: term, Commit: f.sentCommit})
+	n.sendAsLeader(Message{Type: MsgAppend, To: f.id, PrevIndex: prev, PrevTerm: term, Commit: f.sentCommit, Disks: disks})
 }
 
 // sendAsLeader sends a message that counts for leases and read rounds.

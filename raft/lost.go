@@ -20,9 +20,11 @@ func (n *Node) MayForm(now time.Duration, may bool) {
 	n.finish(Input{})
 }
 
-// blank tells whether this server has nothing on disk that its response to m could rest on. Its log is empty, or the
-// driver has found that the sender counts on the log of another machine.
-func (n *Node) blank(m *Message) bool { return n.log.last() == 0 && !n.forming || m.Lost }
+// blank tells whether this server has nothing on disk that its response to m could rest on. Its log is empty, its disk
+// went back, or the driver has found that the sender counts on the log of another machine.
+func (n *Node) blank(m *Message) bool {
+	return n.log.last() == 0 && !n.forming || n.rolledBack() && n.admission.leader != m.From || m.Lost
+}
 
 // refuseAsLost answers a leader that counts on this voter although its log is gone. Entries that it had acknowledged
 // may not be committed yet. Once its demotion is, they are either committed or replaced.
@@ -43,6 +45,7 @@ type admission struct {
 
 	leader   ID       // that has granted it; empty: none. Another one may lead another cluster.
 	position Position // of the last entry that was committed then
+	kept     uint64   // see dropUnsureEntries
 }
 
 // awaitsAdmission asks the leader before an empty server takes entries or a snapshot, or makes the leader send them. If
@@ -50,7 +53,7 @@ type admission struct {
 func (n *Node) awaitsAdmission(m *Message) bool {
 	a := &n.admission
 	heartbeat := m.Type == MsgAppend && m.PrevIndex == 0 && len(m.Entries) == 0
-	if n.log.last() > 0 || n.forming || a.leader == m.From || heartbeat {
+	if a.leader == m.From || !n.rolledBack() && (n.log.last() > 0 || n.forming || heartbeat) {
 		return false
 	}
 	if a.readID == 0 {
@@ -65,12 +68,15 @@ func (n *Node) awaitsAdmission(m *Message) bool {
 
 // onAdmission takes the leader's answer. The rejection of the probe then makes it send the log from the beginning.
 func (n *Node) onAdmission(m *Message) {
-	if m.Reject || m.Voter {
+	if m.Reject || m.Voter || n.rolledBack() && n.installPending() {
 		return
 	}
 	probe := n.admission.probe
 	// A leader answers reads only when it has committed an entry of its term, so the index is of that term.
 	n.admission = admission{leader: m.From, position: Position{Index: m.Index, Term: m.Term}}
+	if n.rolledBack() {
+		n.dropUnsureEntries()
+	}
 	if probe != nil && probe.Term == n.hs.Term && n.log.last() == 0 {
 		n.rejectAppend(probe)
 	}
@@ -80,7 +86,7 @@ func (n *Node) onAdmission(m *Message) {
 // admission, because from then on the log no longer shows by itself that anything is missing.
 func (n *Node) beginLog() {
 	switch {
-	case n.log.last() > 0:
+	case n.log.last() > 0 || n.rolledBack():
 	case n.forming:
 		n.hs.Admission = Position{}
 	default:
@@ -102,7 +108,7 @@ func (n *Node) admitLostEnd(lost Position) {
 // before it lost its disk, or the end of its log. It must not help such a log to win.
 // The position is void while its own log is empty: a crash has come between the two writes.
 func (n *Node) lacksAdmission(index, term uint64) bool {
-	return n.log.last() > 0 && Position{Index: index, Term: term}.Before(n.hs.Admission)
+	return n.rolledBack() || n.log.last() > 0 && Position{Index: index, Term: term}.Before(n.hs.Admission)
 }
 
 // catchingUp tells whether that holds for this server's own log. It then does not campaign, whatever its configuration
@@ -111,7 +117,7 @@ func (n *Node) catchingUp() bool { return n.lacksAdmission(n.log.last(), n.log.l
 
 // catchUpTo is the index of the admission while the log has not reached it, and otherwise 0.
 func (n *Node) catchUpTo() uint64 {
-	if n.catchingUp() {
+	if n.catchingUp() && !n.rolledBack() {
 		return n.hs.Admission.Index
 	}
 	return 0

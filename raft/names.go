@@ -15,6 +15,7 @@ var (
 		MsgSnapshot: "Snapshot", MsgSnapshotReply: "SnapshotReply",
 		MsgTimeoutNow: "TimeoutNow",
 		MsgReadIndex:  "ReadIndex", MsgReadIndexReply: "ReadIndexReply",
+		MsgWitness: "Witness",
 	}
 )
 

@@ -16,6 +16,7 @@ const (
 	timerQuorum           // leader: step down if no quorum was heard from
 	timerTransfer         // leader: give up handing over
 	timerReads            // others: ask for a read index again
+	timerWitness          // without a leader: testify
 	timerCount
 )
 
@@ -38,6 +39,7 @@ type Node struct {
 	forming   bool // see MayForm
 	countedOn bool // see standInFor
 	admission admission
+	witnessed []Reach // see Testimony
 	conflict  conflict
 	unmatched int         // see invitesProbe
 	lead      *leadership // while Leader
@@ -95,7 +97,11 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 		// This server may have promised its leader a lease just before it went down.
 		n.promise.restart(now + cfg.LeaseTimeout)
 	}
+	if t := st.Testimony; t.Cluster == n.config().Cluster && n.log.last() > 0 && validDisks(t.Disks) {
+		n.witness(t.Disks)
+	}
 	n.resetElectionTimer()
+	n.awaitLeader()
 	// A leader that has removed itself may hold a lease until that is committed, so then the promise counts.
 	if n.soleVoter() && !n.configs.hasOtherVoter(cfg.ID) && !n.catchingUp() {
 		n.campaign(nil)
@@ -158,6 +164,9 @@ func (n *Node) Tick(now time.Duration) {
 	if n.timers.Fired(timerReads, n.now) {
 		n.askAgain()
 	}
+	if n.timers.Fired(timerWitness, n.now) {
+		n.testify()
+	}
 	n.finish(Input{Ticked: true})
 }
 
@@ -204,6 +213,7 @@ func (n *Node) Persisted(now time.Duration, id uint64) {
 	stable, hs := n.out.persisted(id, n.log.stable, n.hs)
 	n.log.stable = stable
 	n.log.evict()
+	n.endRollback()
 	if hs && n.role == Candidate {
 		// A vote counts once it is on disk, even a candidate's own.
 		n.countVote(n.cfg.ID, true)
@@ -233,6 +243,7 @@ func (n *Node) becomeFollower(term uint64, leader ID) {
 		n.failAskedReads(ErrNoLeader)
 	}
 	n.role, n.leader = Follower, leader
+	n.awaitLeader()
 	if n.cfg.has(TimerReset) || n.timers.At(timerElection) == Never {
 		n.resetElectionTimer()
 	}

@@ -12,6 +12,7 @@ type outbox struct {
 	droppedFrom  uint64
 	lost         []ID
 	contradicted ID
+	witness      Reach
 	reported     RoleChange
 
 	hsWritten HardState // handed out to be written
@@ -79,10 +80,10 @@ func (n *Node) Ready() Ready {
 	rd := Ready{
 		ID: o.id, Messages: o.messages, AfterPersist: o.afterPersist, Reads: o.reads,
 		LogReads: o.logReads, ChunkReads: o.chunkReads, ChunkWrite: o.chunkWrite, DroppedFrom: o.droppedFrom, Lost: o.lost,
-		Contradicted: o.contradicted,
+		Contradicted: o.contradicted, Witness: o.witness,
 	}
 	o.messages, o.afterPersist, o.reads, o.logReads, o.chunkReads = nil, nil, nil, nil, nil
-	o.chunkWrite, o.droppedFrom, o.lost, o.contradicted = nil, 0, nil, ""
+	o.chunkWrite, o.droppedFrom, o.lost, o.contradicted, o.witness = nil, 0, nil, "", Reach{}
 	if n.hs != o.hsWritten {
 		hs := n.hs
 		rd.HardState, o.hsWritten = &hs, hs
@@ -121,13 +122,13 @@ func (n *Node) roleNow() RoleChange {
 
 // send hands out a message that may leave at once.
 func (n *Node) send(m Message) {
-	m.From = n.cfg.ID
+	m.From, m.Reached = n.cfg.ID, n.reachOf(m.To)
 	n.out.messages = append(n.out.messages, m)
 }
 
 // sendAfterPersist hands out a message that promises something which is not on disk yet.
 func (n *Node) sendAfterPersist(m Message) {
-	m.From, m.Term = n.cfg.ID, n.hs.Term
+	m.From, m.Term, m.Reached = n.cfg.ID, n.hs.Term, n.reachOf(m.To)
 	n.stamp(&m)
 	if m.Type == MsgAppendReply && !m.Reject {
 		// One answer is enough for all entries that go to the disk together.

@@ -17,7 +17,7 @@ func (n *Node) flush() {
 		}
 		// Tell it of the higher commit index, so that it can apply; entries would have carried the index along.
 		if f.State() == progress.Replicate && f.sentCommit < min(f.Match, n.log.committed) && n.cfg.has(CommitNotice) {
-			n.sendHeartbeat(f)
+			n.sendHeartbeat(f, nil)
 		}
 	}
 }

@@ -30,6 +30,8 @@ type Status struct {
 	// CatchUpTo is the index of HardState.Admission while the log is not empty and has not reached that position.
 	// Otherwise it is 0. While CatchUpTo is not 0, the server does not campaign, and Config may be long out of date.
 	CatchUpTo uint64
+	// RolledBack tells that the server's disk went back, and that no leader has admitted the server since (Ready.Witness).
+	RolledBack bool
 	// Stateless tells that the server applies no entries until it has a snapshot (Node.SetStateless).
 	Stateless bool
 
@@ -112,7 +114,7 @@ func (n *Node) status() Status {
 		LastContact: n.promise.news.last, Garbage: n.garbage, Stateless: n.stateless,
 		VotedFor: n.hs.VotedFor, ElectionDeadline: n.timers.At(timerElection),
 	}
-	s.CatchUpTo = n.catchUpTo()
+	s.CatchUpTo, s.RolledBack = n.catchUpTo(), n.rolledBack()
 	if n.role == Candidate || n.role == PreCandidate {
 		for _, server := range cur.config.Servers {
 			if n.votes.from[server.ID] {

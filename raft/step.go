@@ -69,7 +69,7 @@ func (n *Node) Step(now time.Duration, m Message) {
 		n.garbage++
 		return
 	}
-	if n.refusesRequest(&m) {
+	if n.hearWitness(&m); m.Type == MsgWitness || n.refusesRequest(&m) {
 		n.finish(Input{})
 		return
 	}
@@ -137,10 +137,11 @@ func (n *Node) adoptTerm(m *Message) bool {
 
 // validMessage tells whether a correct server could have sent m.
 func (n *Node) validMessage(m *Message) bool {
-	if m.Type < MsgPreVote || m.Type > MsgReadIndexReply || m.From == "" || m.From == n.cfg.ID || m.To != n.cfg.ID {
+	if m.Type < MsgPreVote || m.Type > MsgWitness || m.From == "" || m.From == n.cfg.ID || m.To != n.cfg.ID {
 		return false
 	}
-	for _, x := range [...]uint64{m.Term, m.LastIndex, m.LastTerm, m.PrevIndex, m.PrevTerm, m.Commit, m.Match, m.HintIndex, m.HintTerm, m.Index} {
+	for _, x := range [...]uint64{m.Term, m.LastIndex, m.LastTerm, m.PrevIndex, m.PrevTerm, m.Commit, m.Match, m.HintIndex, m.HintTerm, m.Index,
+		m.Reached.Index, m.Reached.Term} {
 		if x >= maxNumber {
 			return false
 		}
@@ -149,7 +150,7 @@ func (n *Node) validMessage(m *Message) bool {
 	case MsgPreVote, MsgVote:
 		return m.Term > 0 && m.LastTerm < m.Term
 	case MsgAppend:
-		return m.Term > 0 && validAppend(m)
+		return m.Term > 0 && validAppend(m) && validDisks(m.Disks)
 	case MsgSnapshot:
 		s := m.Snapshot
 		return m.Term > 0 && s != nil && s.Index > 0 && s.Index < maxNumber && s.Term > 0 && s.Term <= m.Term &&

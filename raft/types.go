@@ -37,7 +37,8 @@ type HardState struct {
 	// a candidate whose log is at least as up to date as this position, and campaigns only if its own log is. Admission
 	// is either the last entry that was committed when the leader admitted this server with an empty log, or the value
 	// of InitialState.Lost. It must be on disk no later than the Entries of the same Ready. If a driver does not store
-	// it, a server that has lost its log may vote when it has recovered only a part of that log.
+	// it, a server that has lost its log may vote when it has recovered only a part of that log. It is RolledBack from
+	// when the server learns that its disk went back until a leader has admitted it again.
 	Admission Position
 }
 
@@ -136,6 +137,7 @@ const (
 	MsgTimeoutNow // leadership transfer (thesis section 3.10)
 	MsgReadIndex  // a follower asks the leader for a read index (thesis section 6.4)
 	MsgReadIndexReply
+	MsgWitness // only carries Reached, between servers without a leader
 )
 
 // Message is what servers send one another. It is one flat struct, and the comments of the fields say which message
@@ -176,7 +178,7 @@ type Message struct {
 	Sure time.Duration
 
 	// Cluster is for the driver, which may set it to the name of the sender's cluster, and drop messages from other
-	// clusters. The Node ignores it.
+	// clusters. The Node only ignores Reached if that is not the name of its own cluster.
 	Cluster string
 	// ToAddress is for the driver too. If the driver sends a request to an address other than the receiver's address in
 	// the configuration, it may put the configured address here. The receiver's driver can then tell whether the
@@ -203,6 +205,11 @@ type Message struct {
 	// In MsgAppend and MsgAppendReply, Stateless means that the sender applies no entries (Node.SetStateless). Such a
 	// reply asks for a snapshot with at least the entries up to Index.
 	Stateless bool
+
+	// Reached is the last committed entry that the sender knows to have been on the receiver's disk. In a leader's
+	// regular heartbeat, Disks has these entries for all members.
+	Reached Position
+	Disks   []Reach
 
 	// The following fields are for MsgSnapshot and MsgSnapshotReply.
 	Snapshot *SnapshotMeta
@@ -287,6 +294,9 @@ type Ready struct {
 	// therefore belongs to another cluster. The Node neither follows that leader nor responds to it. With its present
 	// data, this server cannot be part of that cluster.
 	Contradicted ID
+	// Witness, if not zero, is a server that has just shown that this server's disk went back, with the entry that this
+	// disk has had. The Node then neither votes nor counts for a quorum, until a leader has admitted it again.
+	Witness Reach
 	// DroppedFrom, if not 0, tells which of this server's own proposals were overwritten, or may have been lost: all
 	// proposals with an index of at least DroppedFrom and a term below the current term. Their outcome is unknown (see
 	// Node.Propose).
@@ -333,6 +343,9 @@ type InitialState struct {
 	// Stateless tells that the state machine is lost, but the log is intact (see Node.SetStateless). Applied,
 	// AppliedTerm, Config and ConfigIndex must then have the values in Snapshot.
 	Stateless bool
+	// Testimony is a result of Node.Testimony, or zero. Without it, this server forgets at each start how far the other
+	// servers' disks have come.
+	Testimony Testimony
 }
 
 // Receiving says how much of a snapshot a server has.

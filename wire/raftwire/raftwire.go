@@ -21,12 +21,17 @@ type reader = codec.Reader
 const (
 	leastServer = 4
 	leastEntry  = 5
+	leastReach  = 4
 )
 
 // Append appends the encoded message to dst.
 func Append(dst []byte, m *raft.Message) []byte {
 	fields := 22 // earlier versions did not know what follows
 	switch {
+	case len(m.Disks) > 0:
+		fields = 32
+	case m.Reached != raft.Position{}:
+		fields = 31
 	case m.Stateless:
 		fields = 29
 	case m.Level != 0:
@@ -64,7 +69,11 @@ func Append(dst []byte, m *raft.Message) []byte {
 	p = appendSnapshot(p, m)
 	p = msgpack.AppendUint(p, m.ReadID)
 	p = msgpack.AppendUint(p, m.Index)
-	p = msgpack.AppendBool(msgpack.AppendBool(p, m.Voter), m.Lost)
+	return appendAdded(msgpack.AppendBool(msgpack.AppendBool(p, m.Voter), m.Lost), m, fields)
+}
+
+// appendAdded appends the fields that earlier versions did not know, up to a total number of fields.
+func appendAdded(p []byte, m *raft.Message, fields int) []byte {
 	if fields > 22 {
 		p = msgpack.AppendBool(p, m.Lease)
 	}
@@ -83,12 +92,23 @@ func Append(dst []byte, m *raft.Message) []byte {
 	if fields > 28 {
 		p = msgpack.AppendBool(p, m.Stateless)
 	}
+	if fields > 29 {
+		p = msgpack.AppendUint(msgpack.AppendUint(p, m.Reached.Index), m.Reached.Term)
+	}
+	if fields > 31 {
+		p = codec.AppendList(p, m.Disks, appendReach)
+	}
 	return p
+}
+
+func appendReach(p []byte, r raft.Reach) []byte {
+	p = msgpack.AppendString(msgpack.AppendArray(p, 3), string(r.ID))
+	return msgpack.AppendUint(msgpack.AppendUint(p, r.Index), r.Term)
 }
 
 // raftSize is about how long a message gets.
 func raftSize(m *raft.Message) int {
-	n := 256 + len(m.Chunk) + len(m.Cursor) + len(m.Next)
+	n := 256 + 64*len(m.Disks) + len(m.Chunk) + len(m.Cursor) + len(m.Next)
 	for i := range m.Entries {
 		n += 32 + len(m.Entries[i].Data)
 	}
@@ -179,11 +199,20 @@ func Decode(p []byte) (raft.Message, error) {
 	m.ToAddress = codec.Added(r, &more, (*reader).Str)
 	m.Level = codec.Added(r, &more, (*reader).Small)
 	m.Stateless = codec.Added(r, &more, (*reader).Bool)
+	m.Reached.Index, m.Reached.Term = codec.Added(r, &more, (*reader).Uint), codec.Added(r, &more, (*reader).Uint)
+	m.Disks = codec.Added(r, &more, func(r *reader) []raft.Reach { return codec.ReadList(r, leastReach, readReach) })
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return raft.Message{}, err
 	}
 	return m, nil
+}
+
+func readReach(r *reader) raft.Reach {
+	more := r.Fields(3)
+	reach := raft.Reach{ID: raft.ID(r.Str()), Position: raft.Position{Index: r.Uint(), Term: r.Uint()}}
+	r.Skip(more)
+	return reach
 }
 
 func readEntry(r *reader) raft.Entry {

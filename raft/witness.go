@@ -1,0 +1,149 @@
+package raft
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A disk that was rolled back looks like that of a server which has merely lagged. Only the other servers can tell the
+// difference, so they are witnesses of each other's disks. A committed entry never leaves an honest log, and so is proof.
+// See "A disk that went back" in DESIGN.md.
+
+// Testimony is what a server knows of how far the members' disks have come.
+type Testimony struct {
+	// Cluster is the name of the cluster that the testimony is about. A recovery renames the cluster, and so voids it.
+	Cluster string
+	// Disks are ordered by ID, and must not be changed.
+	Disks []Reach
+}
+
+// Reach says that a server has had a committed entry on its disk.
+type Reach struct {
+	ID ID
+	Position
+}
+
+// RolledBack is the HardState.Admission of a server that was shown an entry which its disk has had, and now lacks. No log
+// reaches this position.
+var RolledBack = Position{Index: maxNumber, Term: maxNumber}
+
+// testimoniesPerTimeout is how often a server without a leader testifies within the shortest election timeout.
+const testimoniesPerTimeout = 3
+
+// Testimony returns what the driver should store every few seconds, for InitialState.Testimony. It needs no sync: an
+// older testimony only detects less.
+func (n *Node) Testimony() Testimony {
+	return Testimony{Cluster: n.config().Cluster, Disks: n.witnessed}
+}
+
+// reachOf is the last committed entry that a server is known to have had; zero: none.
+func (n *Node) reachOf(id ID) Position {
+	for i := range n.witnessed {
+		if n.witnessed[i].ID == id {
+			return n.witnessed[i].Position
+		}
+	}
+	return Position{}
+}
+
+// witnessMembers notes how far the acknowledgements have come. A leader passes that on with its regular heartbeats.
+func (n *Node) witnessMembers() {
+	var room [16]Reach
+	disks := room[:0]
+	for _, s := range n.config().Servers {
+		index := n.log.stable
+		if f := n.follower(s.ID); f != nil {
+			index = f.Match
+		}
+		reach := Reach{ID: s.ID}
+		if term, known := n.log.term(min(index, n.log.committed)); known {
+			reach.Position = Position{Index: min(index, n.log.committed), Term: term}
+		}
+		disks = append(disks, reach)
+	}
+	n.witness(disks)
+}
+
+// witness takes a list of all members. A new leader may know less about some than this server.
+func (n *Node) witness(disks []Reach) {
+	var room [16]Reach
+	merged := room[:0]
+	for _, reach := range disks {
+		if known := n.reachOf(reach.ID); reach.Before(known) {
+			reach.Position = known
+		}
+		if reach.Index > 0 {
+			merged = append(merged, reach)
+		}
+	}
+	if !slices.Equal(merged, n.witnessed) {
+		n.witnessed = slices.Clone(merged)
+	}
+}
+
+func validDisks(disks []Reach) bool {
+	return slices.IsSortedFunc(disks, func(a, b Reach) int { return cmp.Compare(a.ID, b.ID) }) &&
+		!slices.ContainsFunc(disks, func(r Reach) bool { return r.Index >= maxNumber || r.Term >= maxNumber })
+}
+
+// awaitLeader times the next testimony. Without a leader, servers that went back together would hear from no witness
+// before they elect one of their own.
+func (n *Node) awaitLeader() {
+	switch {
+	case n.leader != "" || len(n.witnessed) == 0:
+		n.timers.Clear(timerWitness)
+	case n.timers.At(timerWitness) == Never:
+		n.timers.Set(timerWitness, n.now+n.cfg.ElectionTimeout/testimoniesPerTimeout)
+	}
+}
+
+func (n *Node) testify() {
+	for _, reach := range n.witnessed {
+		if reach.ID != n.cfg.ID {
+			n.send(Message{Type: MsgWitness, To: reach.ID, Term: n.hs.Term})
+		}
+	}
+	n.awaitLeader()
+}
+
+// hearWitness comes before all else that a message causes, whatever its type and term.
+func (n *Node) hearWitness(m *Message) {
+	ofOtherCluster := m.Cluster != "" && m.Cluster != n.config().Cluster
+	if m.Reached.Index == 0 || !n.hasForgotten(m.Reached) || ofOtherCluster {
+		return
+	}
+	n.hs.Admission, n.admission = RolledBack, admission{}
+	n.out.witness = Reach{ID: m.From, Position: m.Reached}
+	if n.role != Follower {
+		n.becomeFollower(n.hs.Term, "")
+	}
+}
+
+// hasForgotten tells whether this server lacks a committed entry that it has had, without knowing that.
+func (n *Node) hasForgotten(had Position) bool {
+	switch term, known := n.log.term(had.Index); {
+	case n.log.last() == 0 && !n.forming, !n.hs.Admission.Before(had):
+		return false
+	case n.role == Leader && had.Term == n.hs.Term:
+		return had.Index > n.log.committed // with its memory rolled back too, it appends other entries at the same places
+	default:
+		return had.Index > n.log.last() || known && term != had.Term
+	}
+}
+
+func (n *Node) rolledBack() bool { return n.hs.Admission == RolledBack }
+
+// dropUnsureEntries follows the admission of a server that went back. If it has led since, an uncommitted entry may
+// differ from the leader's entry with the same index and term.
+func (n *Node) dropUnsureEntries() {
+	if n.admission.kept = n.log.committed; n.log.committed < n.log.last() {
+		n.truncate(n.log.committed + 1)
+	}
+}
+
+// endRollback stores the admission once the leader's entries have replaced the dropped ones on the disk too.
+func (n *Node) endRollback() {
+	if a := &n.admission; n.rolledBack() && a.leader != "" && n.log.stable > a.kept {
+		n.hs.Admission = a.position
+	}
+}
