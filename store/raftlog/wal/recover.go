@@ -36,7 +36,7 @@ type recovery struct {
 
 func newRecovery(fs files.FS, dir string) *recovery {
 	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}, admission: newAdmissionFile(fs, dir),
-		marks: newMarkFiles(fs, dir)}
+		marks: newMarkFiles(fs, dir), testimony: newTestimonyFile(fs, dir)}
 	r := &recovery{l: l, terms: window[uint64]{first: 1}, dir: dir}
 	r.record, r.noRecord = l.marks.read()
 	return r

@@ -33,7 +33,8 @@ func (l *Log) Resume(state raft.SnapshotMeta) (raft.InitialState, error) {
 	}
 	s := l.State()
 	st := raft.InitialState{HardState: s.HardState, Snapshot: s.Meta, FirstIndex: s.FirstIndex,
-		Applied: state.Index, AppliedTerm: state.Term, Config: state.Config, ConfigIndex: state.ConfigIndex}
+		Applied: state.Index, AppliedTerm: state.Term, Config: state.Config, ConfigIndex: state.ConfigIndex,
+		Testimony: l.testimony.read()}
 	if err == nil && s.LastIndex > state.Index {
 		st.Entries, err = l.Entries(state.Index+1, s.LastIndex, math.MaxInt)
 	}

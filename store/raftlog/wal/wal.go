@@ -65,10 +65,11 @@ type Log struct {
 	lostLastBatch bool
 
 	// These are of the writing goroutine.
-	identity string
-	w        Writer
-	marks    markFiles
-	tip      tip
+	identity  string
+	w         Writer
+	marks     markFiles
+	testimony testimonyFile
+	tip       tip
 
 	mu      sync.RWMutex // guards what follows
 	s       State

@@ -38,8 +38,10 @@ type Task struct {
 	// Probe makes the disk complete a write that changes nothing, to show that the disk still works.
 	Probe bool
 	// Mark is stored after all tasks of the Write, with a sync of its own. If that fails, the log has no mark.
-	Mark   *Mark
-	Repair *Repair
+	Mark *Mark
+	// Testimony is stored without a sync, for the InitialState of the next start.
+	Testimony *raft.Testimony
+	Repair    *Repair
 }
 
 // Write carries out tasks in their order. All of them are durable when it returns. Neighbouring tasks that only add
@@ -50,6 +52,9 @@ func (l *Log) Write(tasks ...Task) error {
 	probe := false
 	for _, t := range tasks {
 		mark, probe = cmp.Or(t.Mark, mark), probe || t.Probe
+		if t.Testimony != nil {
+			l.testimony.write(t.Testimony)
+		}
 		if err := w.Add(t.HardState, t.Entries); err != nil {
 			return err
 		}
