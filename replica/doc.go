@@ -131,7 +131,11 @@
 //   - You have what [Replica.Backup] wrote: pass it to [Form].
 //
 // Wherever this page or an error asks for an empty folder, move the old folder aside, and keep it until you have
-// checked the cluster's state. Never start a server from a copy of its folder: that undoes its votes.
+// checked the cluster's state.
+//
+// A copy of a folder is no backup, because a server that starts from it has forgotten its votes. If another server has
+// seen the folder come further, the server has no vote until a leader has admitted it again. If that hits most voters,
+// the cluster stops until you call Recover. Without such a witness, acknowledged commands can be lost.
 //
 // Terms and indexes may be in use as fencing tokens, so Recover and Form from a backup skip a million terms. With
 // Config.Floor.SkipIndexes they skip 10^12 indexes too. Store both in 64 bits. A token is still issued twice in these

@@ -178,6 +178,9 @@ func (s *server) whyNoLeader() string {
 	switch {
 	case s.abstains():
 		return "there is no leader, and this server elects none because its cluster was recovered elsewhere"
+	case s.raft.Status().RolledBack:
+		return "there is no leader, and " + wentBack + "; if the other voters are no quorum, call Recover at the one " +
+			"with the newest log"
 	case s.cluster() != "":
 		return fmt.Sprintf("there is no leader: a quorum of the voters %v must run and reach each other; if their disks "+
 			"are lost for good, call Recover", s.directory.all(s.raft.Status().Config, raft.Voter))

@@ -2,6 +2,8 @@ package replica
 
 import (
 	"errors"
+	"slices"
+	"time"
 
 	"concord/raft"
 	"concord/replica/logwriter"
@@ -15,6 +17,19 @@ func (s *server) watchLogEnd(lost raft.Position) error {
 			"server has them. If all servers run and elect no leader, Recover gives them up", "server", s.env.Self)
 	}
 	return s.log.Write(wal.Task{Mark: &wal.Mark{Lost: lost}})
+}
+
+const wentBack = "this server's folder was restored from an older copy, so it has no vote until a leader has admitted it again"
+
+// testimonyInterval is the least time between two writes of the testimony.
+const testimonyInterval = time.Second
+
+// storeTestimony keeps how far the other servers' disks have come, so that this server is a witness after a restart too.
+func (s *server) storeTestimony() {
+	if t := s.raft.Testimony(); s.now >= s.testifyAt && !slices.Equal(t.Disks, s.testified) {
+		s.testified, s.testifyAt = t.Disks, s.now+testimonyInterval
+		s.writes.Add(s.now, s, wal.Task{Testimony: &t}, nil)
+	}
 }
 
 // Persist implements logwriter.Driver.

@@ -32,6 +32,9 @@ type server struct {
 	unsaved []wal.Task // wait for the write that is under way
 	writing bool
 
+	testified []raft.Reach // see storeTestimony
+	testifyAt time.Duration
+
 	applying
 	stalls     stalls
 	lagging    lagging
@@ -197,6 +200,7 @@ func (s *server) Flush() {
 	s.seek()
 	s.pilot()
 	s.sweep()
+	s.storeTestimony()
 	s.sendCommands()
 	due := protocol.Never
 	for more := true; more && !s.stopped; more = s.raft.HasReady() {
@@ -256,6 +260,9 @@ func (s *server) carryOut(rd raft.Ready) {
 	}
 	for _, id := range rd.Lost {
 		s.onLost(id)
+	}
+	if w := rd.Witness; w.ID != "" {
+		s.env.Log.Error("replica: "+wentBack, "server", s.env.Self, "witness", s.directory.of(w.ID), "had", w.Index)
 	}
 	if rd.Contradicted != "" {
 		s.stop(fmt.Errorf("the log of the leader %s contradicts committed entries here: was a folder restored from a "+
