@@ -33,6 +33,7 @@ const (
 	WaitsForLost       BlockerKind = "waits-for-lost"
 	RecoveryIncomplete BlockerKind = "recovery-incomplete"
 	DataLost           BlockerKind = "data-lost"
+	RolledBack         BlockerKind = "rolled-back"
 	StateMissing       BlockerKind = "state-missing"
 	QuorumLost         BlockerKind = "quorum-lost"
 	NoLeader           BlockerKind = "no-leader"
@@ -70,6 +71,9 @@ func (n *Node) Blocker() Blocker {
 		return Blocker{RecoveryIncomplete, "no cluster leader, because this server was recovered and ignores servers " +
 			"that were not", "stop them, and give them the same peers.json or 'operator raft recover'",
 			[]any{"not-recovered", others}}
+	}
+	if s != nil && s.rollbackBlocker().Kind != "" {
+		return s.rollbackBlocker()
 	}
 	if s != nil && s.statelessBlocker().Kind != "" {
 		return s.statelessBlocker()

@@ -28,8 +28,8 @@ func newReplay(d Disk, patience time.Duration) replay {
 	if n := len(d.Raft.Entries); n > 0 {
 		r.index, r.term = d.Raft.Entries[n-1].Index, d.Raft.Entries[n-1].Term
 	}
-	if r.index == 0 {
-		r.term = math.MaxUint64
+	if r.index == 0 || d.Raft.HardState.Admission == raft.RolledBack {
+		r.index, r.term = 0, math.MaxUint64
 	} else if p := d.Raft.HardState.Admission; (raft.Position{Index: r.index, Term: r.term}).Before(p) {
 		r.index, r.term = p.Index, p.Term // it was interrupted while it caught up, so its log ends in the distant past
 	}

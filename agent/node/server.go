@@ -308,6 +308,9 @@ func (s *server) drain() bool {
 	if rd.Contradicted != "" {
 		s.quorum.onConflict(rd.Contradicted)
 	}
+	if rd.Witness.ID != "" {
+		s.onWitness(rd.Witness)
+	}
 	for _, id := range rd.Lost {
 		s.quorum.onLost(id)
 	}

@@ -230,6 +230,7 @@ func (s *server) condition() *wire.Condition {
 	}
 	c.Space = s.n.Space()
 	c.PendingConfig = s.pendingConfig()
+	c.RolledBack = s.raft.Status().RolledBack
 	for _, v := range s.config.Servers {
 		p := s.checkups.peers[v.ID]
 		if p != nil && !p.responds(s.n.now) {

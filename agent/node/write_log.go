@@ -33,7 +33,7 @@ func (s *server) persist(t PersistTask, then func()) { s.log.Add(s.n.now, s, t, 
 // Persist implements logwriter.Driver.
 func (s *server) Persist(t PersistTask) {
 	if s.marker.OnWrite(s.n.now, t.Probe) {
-		t.Mark = new(s.marker.Next(s.progress()))
+		t.Mark, t.Testimony = new(s.marker.Next(s.progress())), new(s.raft.Testimony())
 	}
 	s.diskWatch.writing()
 	s.n.env.Persist(t)

@@ -297,6 +297,8 @@ type Condition struct {
 	LacksRoom bool
 	// Needs has the IDs of the followers with measured disks without which this leader can commit nothing.
 	Needs []string
+	// RolledBack is that of its raft.Status.
+	RolledBack bool
 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.

@@ -84,6 +84,8 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Bool(&s.LacksRoom)
 	c.Rare()
 	c.Strings(&s.Needs)
+	c.Rare()
+	c.Bool(&s.RolledBack)
 }
 
 // logEnd keeps the place of a field that concord.7 sends, and that nobody reads.

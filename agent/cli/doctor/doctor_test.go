@@ -199,6 +199,7 @@ func faulty(t *testing.T) map[string]struct {
 		"handshake-fails": one("and the server at 10.0.0.2:8300 (expired). Their old connections close in 1m30s",
 			handshakes, `[]`, `[{"Server":"10.0.0.2:8300","Error":"expired","Open":true,"SecondsLeft":90}]`),
 		"data-lost":        reports("data-lost"),
+		"rolled-back":      reports("rolled-back"),
 		"not-bootstrapped": reports("not-bootstrapped"),
 		"founding-refused": reports("founding-refused"),
 		"no-server":        reports("no-server"),

@@ -109,6 +109,11 @@ var rules = []rule{
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data, or some the end of their logs. " +
 		"At least one server still has data.",
 		once(blocked(node.DataLost)), nil, recoverTogether},
+	{"rolled-back", Problem, "There is no leader, and the disks of some servers were rolled back, so that they have no vote.",
+		once(blocked(node.RolledBack)), nil,
+		"Start all servers, and ask the doctor again. If there is still no leader, stop all servers. Run " +
+			"'PROGRAM operator raft recover' on each server that was not rolled back, with one -peer for each of those, " +
+			"and start them as it says. Then start the others with empty data directories." + invitation},
 	{"state-missing", Problem, "A server has moved its damaged state aside, and is stopped or has no leader.",
 		each(blocked(node.StateMissing)), statelessDirectory,
 		"Delete nothing, and start all servers. If there is still no leader, stop them, run " +

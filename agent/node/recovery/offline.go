@@ -114,6 +114,9 @@ func (s *Server) Plan(servers []raft.Server) (raft.Configuration, error) {
 	if noted := s.dir.Damage(); noted != nil && !(runner.Volume{}).StateIsWhole(s.dir.Server()) {
 		return raft.Configuration{}, Refusal(noted)
 	}
+	if err := refuseRolledBack(s.disk.Log, len(servers)); err != nil {
+		return raft.Configuration{}, err
+	}
 	if len(servers) == 0 {
 		self, ok := s.Found().Config.Server(s.ID)
 		if !ok {

@@ -15,6 +15,15 @@ import (
 var ErrNothing = errors.New("recovery: this server has no Raft log, so it needs no recovery: recover only the " +
 	"servers that have data, and start this one without peers.json")
 
+// refuseRolledBack keeps a server whose disk went back from helping to elect an older log than another survivor has.
+func refuseRolledBack(l *raftlog.Log, peers int) error {
+	if l.State().HardState.Admission != raft.RolledBack || peers <= 1 {
+		return nil
+	}
+	return errors.New("recovery: this server's disk was rolled back: recover only the servers that were not, and start " +
+		"this one empty. Only if no other server has a newer log, recover this one as the only peer")
+}
+
 // Refusal says what to do about a survivor whose data is unusable. A recovery would make it a voter that has nothing to
 // serve, and would compact the log that a salvage needs.
 func Refusal(why error) error {
@@ -41,13 +50,16 @@ func Replace(l *raftlog.Log, m *machine.Machine, config raft.Configuration) erro
 	if l.State().LastIndex == 0 {
 		return ErrNothing
 	}
+	if err := refuseRolledBack(l, len(config.Servers)); err != nil {
+		return err
+	}
 	id, err := clusterOf(l, m)
 	if err != nil {
 		return err
 	}
 	config.Cluster = string(id.Recovered())
 	// The new leader may lack entries that the former cluster has committed, and must be able to replace them.
-	if err := l.Write(wal.Task{Mark: &wal.Mark{}}); err != nil {
+	if err := l.Write(wal.Task{Mark: &wal.Mark{}, Testimony: &raft.Testimony{}}); err != nil {
 		return err
 	}
 	if err := m.ReplaceConfig(config); err != nil {
@@ -74,6 +86,10 @@ func Lacks(st raft.InitialState) string {
 	end, needed := raft.Position{Index: st.Applied, Term: st.AppliedTerm}, st.HardState.Admission
 	if k := len(st.Entries); k > 0 {
 		end = raft.Position{Index: st.Entries[k-1].Index, Term: st.Entries[k-1].Term}
+	}
+	if needed == raft.RolledBack {
+		return fmt.Sprintf("this server's disk was rolled back to index %d. The recovery loses the later writes, which "+
+			"another server or a snapshot may still have", end.Index)
 	}
 	if end.Index > 0 && end.Before(st.Lost) && !st.Lost.Before(needed) {
 		return fmt.Sprintf("damage has taken the end of this server's log, after index %d and up to %d. The recovery gives "+

@@ -32,6 +32,8 @@ var systemTierAdvice = []string{
 	"two-clusters/keep the rebuilt cluster/secure",
 	"credentials-refused/invite/secure",
 	"state-missing/salvage the states/open",
+	"rolled-back/start the other servers/open",
+	"rolled-back/recover the servers that were not rolled back/secure",
 	"log-end-lost/give the writes up/secure",
 	"log-end-lost/restart the only server/open",
 	"log-end-lost/restart the only server without its records/open",

@@ -43,7 +43,7 @@ var (
 )
 
 var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salvageRemedies, identityRemedies,
-	emptyRemedies, refusalRemedies, logEndRemedies, foundingRemedies)
+	emptyRemedies, refusalRemedies, logEndRemedies, rollbackRemedies, foundingRemedies)
 
 // otherTopics has doctor's findings that are not about quorum, identity or recovery.
 var otherTopics = map[string]string{

@@ -69,10 +69,12 @@ var dataFiles = []dataFile{
 	{"raft/peers.info", "", "Instructions for writing 'peers.json'."},
 	{"raft/peers.json", "servers", "Written by an operator: a [recovery](guides/outage.md) to run at the next start."},
 	{"server/raft/FORMAT", "", "The format version of the Raft log."},
-	{"server/raft/ADMISSION", "servers", "On a server that joined with an empty log, or lost the end of its log: " +
+	{"server/raft/ADMISSION", "servers", "On a server that joined with an empty log, lost the end of its log, or was rolled back: " +
 		"the index and term up to which it [must catch up](../raft/DESIGN.md#a-voter-that-lost-its-disk) before it campaigns. Never remove it."},
 	{"server/raft/COMMIT", "", "The [stored commit position](../agent/node/datadir/DESIGN.md#the-stored-commit-position), and where the log ends."},
 	{"server/raft/COMMIT.copy", "", "A copy of `COMMIT`. A log that has lost both files counts as corrupt, unless the cluster has no other server."},
+	{"server/raft/TESTIMONY", "", "How far the servers' disks have come, which [exposes a rollback](../raft/DESIGN.md#a-disk-that-went-back). " +
+		"A damaged file counts as empty."},
 	{"server/raft/*.log", "", "**Secret.** Segments of the Raft log, with the term, the vote and the bootstrap vote."},
 	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments that an earlier release left. The server removes them."},
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
