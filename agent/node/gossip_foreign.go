@@ -12,6 +12,8 @@ import (
 const (
 	// TagForeign is that of a server that is in the foreign pool.
 	TagForeign = "consul_agents"
+	// TagRehearsal is that of a server that stays out of the foreign pool, because its cluster is a rehearsal.
+	TagRehearsal = "consul_rehearsal"
 	// TagAgent is "consul" for a foreign agent.
 	TagAgent = duty.TagAgent
 )
@@ -95,6 +97,15 @@ func (n *Node) LoseForeign() {
 		s.foreign.On, s.foreign.Members = false, nil
 		s.bootstrap.tellTags()
 		s.foreignChanged()
+	}
+}
+
+// SetRehearsal tells a server whether it is part of a rehearsal, which it passes on to the other servers.
+func (n *Node) SetRehearsal(is bool) {
+	n.begin()
+	if s := n.server; s.foreign.Rehearsal != is {
+		s.foreign.Rehearsal = is
+		s.bootstrap.tellTags()
 	}
 }
 

@@ -164,6 +164,9 @@ func (b *bootstrap) tellTags() {
 	if delete(tags, TagForeign); s.foreign.On {
 		tags[TagForeign] = "1"
 	}
+	if delete(tags, TagRehearsal); s.foreign.Rehearsal {
+		tags[TagRehearsal] = "1"
+	}
 	if err := s.n.lan.SetTags(s.n.now, tags); err != nil && !errors.Is(err, swim.ErrLeft) {
 		s.n.log(Warn, "server", "failed to advertise this server's gossip tags", "error", err)
 	}

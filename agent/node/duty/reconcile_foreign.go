@@ -24,6 +24,8 @@ type ForeignPool struct {
 	On      bool          // this server is a member
 	Since   time.Duration // when it became one
 	Members map[string]swim.Member
+	// Rehearsal is set if this server stays out, because the agents still belong to Consul.
+	Rehearsal bool
 	// Ask requests a Testimony about agents that seem to be gone.
 	Ask func([]swim.Member)
 }
