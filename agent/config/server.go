@@ -27,7 +27,7 @@ func (b *builder) serverKeys() []key {
 			help: "A server that was offline for longer refuses to start. At least 6h; 0s: no limit."},
 		{name: "consul_agents", to: &b.consulAgents,
 			help: "Serve Consul's client agents, for a migration. If unset, they are served while the catalog has any, and " +
-				"only those that are members or have a certificate."},
+				"only those that are members or have a certificate, unless Consul kept running after its snapshot."},
 		{name: "consul_agents_switch_time", to: &n.SwitchTime, def: 6 * time.Second, zero: unsupported,
 			help: "On servers that serve Consul's agents: how long a host that has left keeps its services and sessions, " +
 				"so that the other program can take over there."},

@@ -11,6 +11,8 @@ func (m *member) consuls() bool { return m.Tags["agent"] == "consul" }
 
 func (m *member) servesConsuls() bool { return m.Tags["consul_agents"] != "" }
 
+func (m *member) rehearses() bool { return m.Tags["consul_rehearsal"] != "" && m.Status == alive }
+
 // consulAgents counts those that live, and those that have failed.
 func (v *view) consulAgents() (up, down int) {
 	for _, m := range v.members {
@@ -68,10 +70,24 @@ func deniedRegistration(v *view) string {
 	return fmt.Sprintf("%s has denied the registration of %s.", v.name(), what)
 }
 
+func rehearsing(v *view) []string {
+	var servers []string
+	for _, m := range v.members {
+		if m.rehearses() {
+			servers = append(servers, m.Name)
+		}
+	}
+	if len(servers) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("These servers leave the Consul agents alone, because Consul kept running after its "+
+		"snapshot: %s.", strings.Join(servers, ", "))}
+}
+
 func unserving(v *view) []string {
 	servers := map[bool][]string{}
 	for _, m := range v.members {
-		if serves := m.servesConsuls(); m.server() && m.Status == alive {
+		if serves := m.servesConsuls(); m.server() && m.Status == alive && !m.rehearses() {
 			servers[serves] = append(servers[serves], m.Name)
 		}
 	}

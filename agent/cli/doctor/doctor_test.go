@@ -278,6 +278,7 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{"consul":{"consul_agents_denied":"web"},`),
 		"agents-unserved": one("These servers do not serve Consul agents: a, b.", members,
 			`"id":"c"`, `"id":"c","consul_agents":"1"`),
+		"rehearsal": one("Consul kept running after its snapshot: c.", members, `"id":"c"`, `"id":"c","consul_rehearsal":"1"`),
 		"agents-unheard": one("a cannot reach 2 of 2 Consul agents by gossip.", members, `[`,
 			`[`+strings.Repeat(`{"Status":4,"Tags":{"agent":"consul"}},`, 2)),
 		"consul-agents": one("The cluster has Consul agents: 1 alive, 0 failed.", members, `[`,

@@ -143,8 +143,7 @@ var rules = []rule{
 		justStopped + "open the server port (TCP, 8300) between them in both directions, and read the server's log."},
 	{"servers-mixed", Problem, "The gossip pool of the Consul agents contains a live server of another cluster.",
 		each(mixedServers), nil,
-		"If this cluster is a rehearsal, set consul_agents = false on its servers and restart them, or they will take over " +
-			"the agents. Otherwise stop all servers of the other cluster. Until then, new servers do not join that pool."},
+		"Stop all servers of the other cluster. Until then, new servers do not join that pool."},
 	{"token-stray", Problem, "A secondary datacenter has a global token that the primary lacks, such as one that was " +
 		"bootstrapped there.", foundStrays, nil,
 		"Delete it with 'PROGRAM acl token delete -datacenter NAME -accessor-id ID'. If you did not create it, an " +
@@ -233,6 +232,10 @@ var rules = []rule{
 	{"agents-denied", Warning, "ACLs have kept a service of a Consul agent out of the catalog in the last 15 minutes.",
 		each(deniedRegistration), nil,
 		"Give the service's token the permission. Unlike in Consul, a proxy with raw Envoy settings needs mesh:write."},
+	{"rehearsal", Warning, "Consul kept running after its snapshot, so this cluster does not serve the Consul agents.",
+		first(rehearsing), nil,
+		"A rehearsal needs no action. To take over the agents all the same, stop Consul's servers, set consul_agents = true " +
+			"on all servers of this cluster, and restart them. This cluster lacks Consul's writes since the snapshot."},
 	{"agents-unserved", Warning, "Some or all servers do not serve Consul agents.", first(unserving), nil,
 		"Unless this cluster is a rehearsal, remove consul_agents = false from all servers, and look for 'consul_agents' " +
 			"in their logs."},

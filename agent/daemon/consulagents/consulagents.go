@@ -23,8 +23,6 @@ type Agent interface {
 	pool.Server
 	// Context ends with the agent.
 	Context() context.Context
-	// Wanted is the key consul_agents; nil: it is not set.
-	Wanted() *bool
 	Node() node.Config
 	// Enrolls tells whether agents without a certificate may ask for one.
 	Enrolls() bool
@@ -77,6 +75,18 @@ func (s *Switch) Mixed() error {
 		return on.pool.Mixed()
 	}
 	return nil
+}
+
+// TookOver tells whether this cluster has taken Consul's place, as far as this server knows or was told.
+func (s *Switch) TookOver() bool {
+	wanted, on := s.agent.Wanted(), s.on.Load()
+	return wanted != nil && *wanted || on != nil && on.pool.TookOver()
+}
+
+// Rehearsal tells whether Consul has gone on after the snapshot that this cluster has.
+func (s *Switch) Rehearsal() bool {
+	on := s.on.Load()
+	return on != nil && on.pool.Rehearsal()
 }
 
 // Denied describes a service of an agent that ACLs keep out of the catalog; empty: there is none.

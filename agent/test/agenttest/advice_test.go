@@ -56,7 +56,7 @@ var otherTopics = map[string]string{
 		"certificate-ends root-ends renewal-fails gateway-certificate-ends handshake-fails",
 	"links":    "replication-fails datacenter-unreachable peering-fails export-incomplete peer-routes-ignored",
 	"upgrades": "data-newer versions-mixed upgrade-unfinished server-too-old",
-	"Consul":   "servers-mixed federation-mixed agents-denied agents-unserved agents-unheard consul-agents",
+	"Consul":   "servers-mixed federation-mixed agents-denied agents-unserved agents-unheard consul-agents rehearsal",
 	"load": "writes-refused client-floods client-floods-unnamed client-limited clients-scattered requests-stopped " +
 		"limit-idle idempotency-full",
 	"damage, whose remedies verification_test.go follows": "data-damaged data-unverified",

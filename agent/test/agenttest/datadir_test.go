@@ -63,7 +63,7 @@ var dataFiles = []dataFile{
 	{"serf/only-server", "", "With 'bootstrap': says that the cluster has no other server. It is removed before one is added."},
 	{"serf/remote-incarnation", "", "The incarnation of the server in the WAN pool."},
 	{"serf/remote-peers", "", "Up to 512 members of the WAN pool, in the same form."},
-	{"serf/consul-agents", "servers", "The addresses of Consul agents, while the server serves them."},
+	{"serf/consul-agents", "servers", "The addresses of Consul agents, or that the cluster is a rehearsal."},
 	{"serf/local.keyring", "", "**Secret.** With gossip encryption: the keys of the LAN pool, the primary key first."},
 	{"serf/remote.keyring", "", "**Secret.** With gossip encryption: the keys of the WAN pool."},
 	{"raft/peers.info", "", "Instructions for writing 'peers.json'."},

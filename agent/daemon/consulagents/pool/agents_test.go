@@ -22,12 +22,14 @@ import (
 	"concord/internal/test/tier"
 )
 
-// A server gets Consul's snapshot while Consul's server runs, and stays out. When that one stops, the agents go on.
+// A server gets Consul's snapshot while the last of Consul's servers runs, and stays out. When that one stops, the
+// agents go on.
 func TestMove(t *testing.T) {
 	e := newEstate(t)
-	old := start(e.consul(2, config{"bootstrap": true}))[0]
-	clients := e.startClients(old, 2)
-	archive := old.Must("GET", "/v1/snapshot", nil)
+	voters := start(e.consul(2, config{"bootstrap_expect": 2}), e.consul(3, config{"bootstrap_expect": 2}))
+	clients := e.startClients(voters[0], 2)
+	old := e.fence(voters, false)
+	archive := old.Must("GET", "/v1/snapshot?stale", nil)
 	e.startServers(1, config{"retry_join": nil, "enable_debug": true})
 	server := e.servers[0]
 	stacks := func() string { return string(server.Must("GET", "/debug/pprof/goroutine?debug=1", nil)) }
@@ -37,7 +39,7 @@ func TestMove(t *testing.T) {
 
 	server.Must("PUT", "/v1/snapshot", archive)
 	defer e.guard(clients...)()
-	e.awaitLog(server, `the pool has a server of Consul, \"server2\"`)
+	e.awaitLog(server, `the pool has a server of Consul, \"`+old.Name)
 	require.Contains(t, stacks(), "consulagents")
 	require.True(t, serfHealth(server, clients[0]).MarksForeign())
 	require.False(t, serfHealth(server, old).MarksForeign())
@@ -75,54 +77,27 @@ func TestMove(t *testing.T) {
 	e.await("nothing runs any more", 0, func() bool { return !regexp.MustCompile(running).MatchString(stacks()) })
 }
 
-// rehearse starts a cluster with production's snapshot, and follows the advice of doctor's finding.
-func (e *estate) rehearse(archive []byte, gossipKey, finding string) *tc.Agent {
-	rehearsal := start(e.concord(5, config{"bootstrap": true, "retry_join": nil, "encrypt": gossipKey}))[0]
+// A rehearsal with a gossip key of its own cannot tell whether Consul runs. So doctor advises a setting.
+func TestRehearsalWithItsOwnGossipKey(t *testing.T) {
+	e := newEstate(t)
+	old := start(e.consul(2, config{"bootstrap": true}))[0]
+	e.startClients(old, 2)
+	rehearsal := start(e.concord(5, config{"bootstrap": true, "retry_join": nil, "encrypt": newKey}))[0]
 	rehearsal.WaitForLeader()
-	rehearsal.Must("PUT", "/v1/snapshot", archive)
+	rehearsal.Must("PUT", "/v1/snapshot", old.Must("GET", "/v1/snapshot", nil))
 	e.await("doctor advises the setting", 0, func() bool {
 		out, _ := rehearsal.Run("doctor")
-		return strings.Contains(out, finding) && strings.Contains(out, "If this cluster is a rehearsal, set consul_agents = false")
+		return strings.Contains(out, "agents-unheard") &&
+			strings.Contains(out, "If this cluster is a rehearsal, set consul_agents = false")
 	})
-	if gossipKey == oldKey {
-		e.awaitLog(rehearsal, "if this cluster is a rehearsal, set consul_agents = false")
-	}
 	rehearsal.Kill()
 	tc.AddConfigFile(rehearsal, "rehearsal.json", config{"consul_agents": false})
 	rehearsal.Start()
 	rehearsal.WaitForLeader()
 	e.await("the harmless warning has replaced the finding", 0, func() bool {
 		out, _ := rehearsal.Run("doctor")
-		return strings.Contains(out, "agents-unserved") && !strings.Contains(out, finding)
+		return strings.Contains(out, "agents-unserved") && !strings.Contains(out, "agents-unheard")
 	})
-	return rehearsal
-}
-
-func TestRehearsalWithItsOwnGossipKey(t *testing.T) {
-	e := newEstate(t)
-	old := start(e.consul(2, config{"bootstrap": true}))[0]
-	e.startClients(old, 2)
-	e.rehearse(old.Must("GET", "/v1/snapshot", nil), newKey, "agents-unheard")
-}
-
-// A rehearsal may have production's gossip key. With the advised setting, the agents never use the rehearsal, although it
-// still runs while production has no server.
-func TestRehearsalTakesNoAgents(t *testing.T) {
-	e := newEstate(t)
-	old := start(e.consul(2, config{"bootstrap": true}))[0]
-	client := e.startClients(old, 1)[0]
-	archive := old.Must("GET", "/v1/snapshot", nil)
-	rehearsal := e.rehearse(archive, oldKey, "servers-mixed")
-
-	old.Kill()
-	e.await("the agent has no server", 0, func() bool { return memberAt(client, old.Name).Status == failed })
-	require.Empty(t, memberAt(client, rehearsal.Name).Name)
-
-	e.startServers(1, config{"retry_join": nil})
-	e.servers[0].Must("PUT", "/v1/snapshot", archive)
-	e.awaitServers("the agent knows production's server", 0, client)
-	client.Must("PUT", "/v1/kv/order", "1")
-	require.Equal(t, "1", string(e.servers[0].Must("GET", "/v1/kv/order?raw", nil)))
 }
 
 // After a way back, or a first try, the data directory tells of agents. They must not see the new, empty catalog.

@@ -32,6 +32,7 @@ const (
 	tagRole, roleServer = "role", "consul"
 	tagDatacenter       = "dc"
 	tagID               = "id"
+	tagPort             = "port"
 	tagConcord          = "concord"
 )
 

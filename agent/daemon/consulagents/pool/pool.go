@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,8 @@ import (
 type Server interface {
 	Logger() hclog.Logger
 	Certs() *certs.Store
+	// Wanted is the key consul_agents; nil: it is not set.
+	Wanted() *bool
 	// Budgets are the part of the agent's limits that is for Consul's agents.
 	Budgets() *admission.ConsulAgents
 	// Call runs f on the node's loop.
@@ -81,6 +84,9 @@ type Pool struct {
 	settled  atomic.Bool // it has met agents, and no live server of others
 	refused  time.Time   // when seek last said why this server stays out
 	saved    string      // what listen has given to Remember
+
+	resumed   bool        // it was settled before this server's last start
+	rehearsal atomic.Bool // it never goes back to false
 
 	mu        sync.Mutex
 	hints     map[netip.AddrPort]bool // addresses for the next search
@@ -140,8 +146,12 @@ func Open(ctx context.Context, s Server, redirects *redirect.Table) (*Pool, erro
 	p.ctx, p.cancel = context.WithCancel(ctx)
 	p.view.Store(&view{stale: make(chan struct{})})
 	p.redirects = redirects
+	p.saved = s.Remembered()
+	p.resumed = p.saved != savedRehearsal && strings.TrimSpace(p.saved) != ""
+	p.rehearsal.Store(p.saved == savedRehearsal && s.Wanted() == nil)
 	err := s.Call(p.ctx, func(n *node.Node) {
 		p.cfg = n.Config()
+		p.followRehearsal(n.Members())
 		p.own.Store(p.selfOf(n))
 		role, _ := n.Role()
 		p.resync.Store(role == raft.Leader)
@@ -165,17 +175,20 @@ func (p *Pool) Close() {
 	p.cancel()
 	p.withdraw(false, true)
 	p.wg.Wait()
-	p.server.Call(context.WithoutCancel(p.ctx), (*node.Node).LoseForeign) // it fails only if the node has ended
+	p.server.Call(context.WithoutCancel(p.ctx), func(n *node.Node) { // it fails only if the node has ended
+		n.LoseForeign()
+		n.SetRehearsal(false)
+	})
 }
 
 // Leave tells the agents to use other servers.
 func (p *Pool) Leave() { p.withdraw(true, true) }
 
-// enter makes this server a member, unless it is one or has left.
+// enter makes this server a member, unless it is one, has left, or is part of a rehearsal.
 func (p *Pool) enter() error {
 	p.entering.Lock()
 	defer p.entering.Unlock()
-	if p.left || p.member.Load() != nil {
+	if p.left || p.Rehearsal() || p.member.Load() != nil {
 		return nil
 	}
 	m, err := p.newMember()
@@ -232,7 +245,10 @@ func (p *Pool) Mixed() error {
 
 // Refusal tells why this server stays out of the pool; nil: it does not.
 func (p *Pool) Refusal() error {
-	if p.member.Load() != nil {
+	switch {
+	case p.Rehearsal():
+		return errRehearsal
+	case p.member.Load() != nil:
 		return nil
 	}
 	return p.Mixed()
@@ -308,6 +324,9 @@ func (p *Pool) work() {
 func (p *Pool) listen() {
 	var told []swim.Member
 	heard := false
+	warn := sync.OnceFunc(func() {
+		p.server.Logger().Warn("agent.consul_agents: refused to serve Consul agents", "error", errRehearsal)
+	})
 	for tick := time.Tick(refresh); ; {
 		select {
 		case <-p.ctx.Done():
@@ -319,12 +338,18 @@ func (p *Pool) listen() {
 		m := p.member.Load()
 		v, old := m.look(), p.own.Load()
 		close(p.view.Swap(v).stale)
+		rehearsal := p.Rehearsal()
+		if rehearsal {
+			p.save(savedRehearsal)
+			warn()
+		}
 		if p.server.Call(p.ctx, func(n *node.Node) {
 			if m == nil {
 				n.LoseForeign()
 			} else if !heard || !slices.EqualFunc(told, v.agents, sameMember) {
 				n.HearForeign(v.agents)
 			}
+			n.SetRehearsal(rehearsal)
 			p.own.Store(p.selfOf(n))
 		}) != nil {
 			return
@@ -343,13 +368,14 @@ func (p *Pool) listen() {
 
 // heardAgents does what has to wait for agents.
 func (p *Pool) heardAgents(m *member, v *view) {
-	if !p.settled.Load() {
+	if p.settled.Load() {
+		p.remember(v)
+	} else {
 		p.search.raise()
 	}
 	if p.resync.Swap(false) {
 		p.fire(m, newLeaderEvent, []byte(p.cfg.Name))
 	}
-	p.remember(v)
 }
 
 func sameMember(a, b swim.Member) bool {

@@ -40,20 +40,26 @@ type mixed struct {
 }
 
 func (e *mixed) Error() string {
-	kind := "Consul"
+	kind, drill := "Consul", ""
 	if _, concord := e.server.tags[tagConcord]; concord {
-		kind = "another Concord cluster"
+		kind, drill = "another Concord cluster", "; if this cluster only tests a backup, set consul_agents = false instead"
 	}
-	return fmt.Sprintf("the pool has a server of %s, %q at %s: "+
-		"if this cluster is a rehearsal, set consul_agents = false on its servers and restart them; otherwise "+
-		"stop all servers of the other cluster first, or their agents would use both", kind, e.server.name, e.server.addr)
+	return fmt.Sprintf("the pool has a server of %s, %q at %s: stop all servers of the other cluster first, or their "+
+		"agents would use both%s", kind, e.server.name, e.server.addr, drill)
 }
 
-// seek looks for members that this server should know and does not.
+// seek looks for members that this server should know and does not, until it turns out to be part of a rehearsal.
 func (p *Pool) seek() {
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		if p.round() != nil && p.member.Load() == nil {
+		if p.undecided() {
+			p.server.Call(p.ctx, func(n *node.Node) { p.followRehearsal(n.Members()) }) // it fails only at the end
+		}
+		if !p.Rehearsal() && p.round() != nil && p.member.Load() == nil {
 			pause = refusedPause
+		}
+		if p.Rehearsal() {
+			p.stayOut()
+			return
 		}
 		if !sleep.For(p.ctx, firstPause) {
 			return
@@ -87,7 +93,9 @@ func (p *Pool) round() error {
 	p.mu.Unlock()
 	switch {
 	case refusal == nil:
-		p.settled.Store(hadAgents || p.settled.Load())
+		if hadAgents && !p.settled.Swap(true) {
+			p.changed.raise()
+		}
 		if err := p.enter(); err != nil {
 			p.log.Warn("agent.consul_agents: failed to join the gossip pool", "error", err)
 		}
@@ -95,11 +103,12 @@ func (p *Pool) round() error {
 		p.log.Hint(hclog.Error, "mixed", "agent.consul_agents: "+
 			"the gossip pool of the Consul agents contains servers of two clusters", "error", refusal)
 	default:
-		if p.member.Load() != nil || time.Since(p.refused) > lastPause {
+		news := p.member.Load() != nil || time.Since(p.refused) > lastPause
+		p.withdraw(true, false)
+		if p.noteRehearsal(refusal); news && !p.Rehearsal() {
 			p.refused = time.Now()
 			p.log.Hint(hclog.Error, "mixed", "agent.consul_agents: refused to serve Consul agents", "error", refusal)
 		}
-		p.withdraw(true, false)
 	}
 	return refusal
 }
@@ -187,6 +196,9 @@ func (p *Pool) retryLater(err error) {
 // join is Join for a seed. At an agent's past address there may be an agent that has left, and runs alone or in another
 // cluster. That seed is skipped: it is neither pulled back, nor does it keep this server out.
 func (p *Pool) join(addr netip.AddrPort, past bool) error {
+	if p.Rehearsal() {
+		return errRehearsal
+	}
 	r := p.scout(addr)
 	if r.err != nil {
 		if r.spoke {
@@ -255,7 +267,7 @@ func (p *Pool) vet(strangers []peer) error {
 	})
 	return cmp.Or(each(some(strangers, maxNoted), func(o peer) error {
 		r := p.scout(o.addr)
-		there := slices.ContainsFunc(r.peers, func(q peer) bool { return q.addr == o.addr && q.alive() && p.isStranger(q) })
+		there := p.strangerAt(o.addr, r)
 		if !there && (r.peers != nil || r.ended) {
 			return nil
 		}
@@ -264,6 +276,11 @@ func (p *Pool) vet(strangers []peer) error {
 		}
 		return &mixed{server: o}
 	})...)
+}
+
+// strangerAt tells whether a scout has met a live server of others at its address.
+func (p *Pool) strangerAt(addr netip.AddrPort, r report) bool {
+	return slices.ContainsFunc(r.peers, func(o peer) bool { return o.addr == addr && o.alive() && p.isStranger(o) })
 }
 
 // hint lets the next search try an address. That comes soon, unless this server stays out.
@@ -296,12 +313,17 @@ func (p *Pool) remember(v *view) {
 	for i := 0; i < len(live); i += 1 + len(live)/maxNoted {
 		fmt.Fprintln(&text, live[i].Addr)
 	}
-	if text.String() == p.saved {
+	p.save(text.String())
+}
+
+// save keeps a text for the next start. After a failure, listen soon calls it again.
+func (p *Pool) save(text string) {
+	if text == p.saved {
 		return
 	}
-	if err := p.server.Remember(text.String()); err != nil {
-		p.log.Warn("agent.consul_agents: failed to save the addresses of members", "error", err)
+	if err := p.server.Remember(text); err != nil {
+		p.log.Warn("agent.consul_agents: failed to save the state of the gossip pool", "error", err)
 		return
 	}
-	p.saved = text.String()
+	p.saved = text
 }
