@@ -34,7 +34,7 @@ func (a *Agent) openAuthority() error {
 			Domains: []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}, Provider: c.Provider, Settings: c.Settings,
 			Leads:   func() bool { return a.runner.Leads() },
 			Token:   asker{a, func(t *Tokens) string { return t.Replication }}.fingerprint,
-			Follows: a.followsPrimary, Checked: a.noteCATrouble,
+			Follows: a.followsPrimary, Checked: a.noteCATrouble, Consul: a.formerConsul,
 			Changed: a.trustAuthority, Datacenters: a.knownDatacenters, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	if a.keeper != nil && a.cfg.HTTP.Peering {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"concord/agent/api/admission"
 	"concord/agent/api/endpoint"
+	"concord/agent/mesh/authority/vault"
 	"concord/agent/node"
 	"concord/agent/wire"
 	"concord/gossip"
@@ -42,6 +44,9 @@ type foreignAgents interface {
 	Leave()
 	// Mixed names a live server of another cluster in their pool; nil: there is none.
 	Mixed() error
+	// TookOver tells whether this cluster has replaced their former servers, and Rehearsal whether those have gone on.
+	TookOver() bool
+	Rehearsal() bool
 	// Denied describes a service of theirs that ACLs keep out of the catalog; empty: there is none.
 	Denied() string
 }
@@ -116,6 +121,21 @@ func (f *foreign) atWAN(first byte, from string) bool {
 	return to != nil && (*to).AtWAN(first, from)
 }
 
+// formerConsul is authority.Config.Consul. The mesh CA asks right after a restore, before any search for Consul has
+// ended. So live agents in the catalog count as Consul's until this server has taken them over.
+func (a *Agent) formerConsul(ctx context.Context) vault.Consul {
+	var tookOver, rehearsal bool
+	a.foreign.with(func(f foreignAgents) { tookOver, rehearsal = f.TookOver(), f.Rehearsal() })
+	if tookOver {
+		return vault.ConsulReplaced
+	}
+	marked, err := markedNodes(ctx, a.trusted)
+	if rehearsal || err != nil || slices.ContainsFunc(marked, func(m swim.Member) bool { return m.State.IsLive() }) {
+		return vault.ConsulMayRun
+	}
+	return vault.ConsulUnknown
+}
+
 // host is a server as foreignAgents need it.
 type host struct{ *Agent }
 
@@ -157,7 +177,7 @@ func (h host) RetryJoin(ctx context.Context) []netip.AddrPort {
 	return found // retryJoin tells of errors
 }
 
-// savedForeign has addresses of foreign agents. It is empty unless this server serves them.
+// savedForeign is what foreignAgents keep for the next start, such as addresses. It is empty while they are off.
 const savedForeign = "consul-agents"
 
 // forgetForeign keeps a server without state from serving the agents of its former cluster. They would see an empty

@@ -36,5 +36,5 @@ func sharedRole(d *datacenter) string {
 		return ""
 	}
 	return "The mesh CA is in Vault, which a Concord with this snapshot uses at once, also in a rehearsal. If Vault's " +
-		"policy refuses the role concord-leaf, Concord overwrites the role leaf-cert, and Consul's leader crashes."
+		"policy refuses the role concord-leaf, Concord needs Consul's role leaf-cert, which the two cannot share."
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/time/rate"
 
+	"concord/agent/mesh/authority/vault"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/ca"
@@ -56,6 +57,8 @@ type Config struct {
 	Changed func(*catalog.Authority) error
 	// Checked gets what each of the leader's checks has found; nil: nobody wants that.
 	Checked func(wire.CATrouble)
+	// Consul tells whether a Consul may still use the same Vault; nil: that is unknown.
+	Consul func(context.Context) vault.Consul
 	// Network leads to Vault; nil: the operating system.
 	Network network.Network
 	Log     hclog.Logger

@@ -59,6 +59,7 @@ func (k *Keeper) provider(s *Settings) (provider, error) {
 	if err != nil {
 		return nil, err
 	}
+	client.Consul = k.cfg.Consul
 	k.vault = &inVault{s, client}
 	return k.vault, nil
 }

@@ -4,6 +4,7 @@ package authority
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -11,10 +12,12 @@ import (
 	"encoding/pem"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/mesh/authority/vault"
 	"concord/agent/test/testcluster"
 	"concord/agent/wire"
 )
@@ -104,8 +107,13 @@ func TestRolesInVault(t *testing.T) {
 		return []object{v.get(sharedRole), v.get("mesh-between/config/issuers"), v.get("mesh-between/cert/ca"),
 			v.get("sys/mounts/mesh-between/tune"), v.get("sys/mounts/mesh-root/tune"), v.get("mesh-root/cert/ca")}
 	}
+	var consul atomic.Uint32
+	restore := func(name, policy string) *cluster {
+		cfg := Config{Datacenter: "dc1", Consul: func(context.Context) vault.Consul { return vault.Consul(consul.Load()) }}
+		return newCluster(t, cfg, nil, asConsulSaves(a, v.approle(name, policy))...)
+	}
 	rehearse := func(name, policy string) *cluster {
-		c := newCluster(t, Config{Datacenter: "dc1"}, nil, asConsulSaves(a, v.approle(name, policy))...)
+		c := restore(name, policy)
 		c.finds(t, false, "")
 		c.signs(t, root)
 		return c
@@ -123,7 +131,26 @@ func TestRolesInVault(t *testing.T) {
 	} {
 		v.call(http.MethodDelete, ownRole, nil)
 		v.post(sharedRole, consulsRole)
-		c := rehearse(name, policy)
+
+		// While Consul may run, its role stays. Once Consul is replaced, the next request gets its certificate.
+		consul.Store(uint32(vault.ConsulMayRun))
+		c := restore(name, policy)
+		testcluster.Eventually(t, "the new issuer", func() string {
+			if _, _, err := c.keeper.current(t.Context()); err != nil {
+				return err.Error()
+			}
+			return ""
+		})
+		c.finds(t, true, "let the token write mesh-between/roles/concord-leaf")
+		require.Equal(t, true, v.get(sharedRole)["use_csr_sans"])
+		consul.Store(uint32(vault.ConsulReplaced))
+		c.signs(t, root)
+		c.finds(t, false, "")
+		c.stop()
+
+		consul.Store(uint32(vault.ConsulUnknown))
+		v.post(sharedRole, consulsRole)
+		c = rehearse(name, policy)
 
 		// Consul writes its role back. Concord leaves it alone, and lets no request choose its names.
 		v.post(sharedRole, consulsRole)

@@ -21,6 +21,25 @@ const (
 	sharedRole = "leaf-cert"
 )
 
+// Consul is what is known of a Consul that has used this Vault. Its leader crashes if sharedRole has roleSettings.
+type Consul uint8
+
+const (
+	// ConsulUnknown lets a new issuer overwrite sharedRole. If somebody changes the role back, it stays so.
+	ConsulUnknown Consul = iota
+	// ConsulMayRun lets nothing overwrite it.
+	ConsulMayRun
+	// ConsulReplaced lets it be overwritten whenever that is needed to sign.
+	ConsulReplaced
+)
+
+func (c *Client) consul(ctx context.Context) Consul {
+	if c.Consul == nil {
+		return ConsulUnknown
+	}
+	return c.Consul(ctx)
+}
+
 // roleSettings are those of both roles.
 var roleSettings = map[string]any{"allow_any_name": true, "allow_ip_sans": true, "allow_localhost": true,
 	"allowed_uri_sans": "spiffe://*", "enforce_hostnames": false, "require_cn": false, "use_csr_sans": false,
@@ -37,12 +56,15 @@ type Order struct {
 // Sign makes a certificate, with the role that has passed the last Probe.
 func (c *Client) Sign(ctx context.Context, o Order) ([]byte, error) {
 	if role, known := c.role.Load().(string); known {
-		return c.signAs(ctx, c.do, role, o)
+		cert, err := c.signAs(ctx, c.do, role, o)
+		if role == ownRole || !errors.Is(err, errNames) {
+			return cert, err
+		}
 	}
 	return c.Probe(ctx, o)
 }
 
-// Probe is Sign that also chooses the role. It prefers ownRole, and never writes sharedRole.
+// Probe is Sign that also chooses the role. It prefers ownRole, and writes sharedRole only with ConsulReplaced.
 func (c *Client) Probe(ctx context.Context, o Order) ([]byte, error) {
 	token, err := c.login(ctx)
 	if err != nil {
@@ -61,11 +83,13 @@ func (c *Client) Probe(ctx context.Context, o Order) ([]byte, error) {
 
 func (c *Client) chooseRole(ctx context.Context, o Order) ([]byte, error) {
 	role := ownRole
-	cert, err := c.signAsOwn(ctx, o)
+	cert, err := c.signOrWrite(ctx, role, o)
 	if status(err) != 0 {
-		ownErr := err
+		ownErr, forbidden := err, status(err) == http.StatusForbidden
 		role = sharedRole
-		if cert, err = c.signAs(ctx, c.attempt, role, o); err != nil && status(ownErr) != http.StatusForbidden {
+		if forbidden && c.consul(ctx) == ConsulReplaced {
+			cert, err = c.signOrWrite(ctx, role, o)
+		} else if cert, err = c.signAs(ctx, c.attempt, role, o); err != nil && !forbidden {
 			err = ownErr
 		}
 	}
@@ -75,24 +99,24 @@ func (c *Client) chooseRole(ctx context.Context, o Order) ([]byte, error) {
 	return cert, err
 }
 
-// signAsOwn writes ownRole if that is missing, or if somebody has changed it.
-func (c *Client) signAsOwn(ctx context.Context, o Order) ([]byte, error) {
-	cert, err := c.signAs(ctx, c.attempt, ownRole, o)
+// signOrWrite writes the role if that is missing, or if somebody has changed it.
+func (c *Client) signOrWrite(ctx context.Context, role string, o Order) ([]byte, error) {
+	cert, err := c.signAs(ctx, c.attempt, role, o)
 	if status(err) != http.StatusBadRequest && !errors.Is(err, errNames) {
 		return cert, err
 	}
-	if err := c.writeRole(ctx, c.attempt, ownRole); err != nil {
+	if err := c.writeRole(ctx, c.attempt, role); err != nil {
 		return nil, err
 	}
-	return c.signAs(ctx, c.attempt, ownRole, o)
+	return c.signAs(ctx, c.attempt, role, o)
 }
 
 // provideRole gives a new issuer a role. It overwrites sharedRole only if the policy leaves no other way to sign. It
 // creates a missing sharedRole in any case, because the policy may be narrowed later.
 func (c *Client) provideRole(ctx context.Context, trial Order) error {
-	_, err := c.signAsOwn(ctx, trial)
+	_, err := c.signOrWrite(ctx, ownRole, trial)
 	switch {
-	case status(err) == http.StatusForbidden:
+	case status(err) == http.StatusForbidden && c.consul(ctx) != ConsulMayRun:
 		return c.writeRole(ctx, c.do, sharedRole)
 	case err != nil && !refused(err):
 		return err

@@ -20,6 +20,9 @@ import (
 
 // Client talks to one Vault. It is safe for concurrent use.
 type Client struct {
+	// Consul tells whether sharedRole may be overwritten; nil: always ConsulUnknown. Set it before the first request.
+	Consul func(context.Context) Consul
+
 	cfg   Config
 	files []string // see New
 	http  *http.Client
