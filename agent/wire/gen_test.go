@@ -115,11 +115,17 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 	}
 	if q.Read == nil && (q.Procedure == nil || q.Logged()) && draw(t, genBool) {
 		q.Write = Write{ID: WriteID{1, draw(t, rapid.Byte())}, Age: genSeconds(t), Key: draw(t, genOptional(genKey))}
+		for range draw(t, rapid.IntRange(0, 2)) {
+			q.Write.After = append(q.Write.After, draw(t, genPosition))
+		}
 	}
 	return q
 })
 
 var (
+	genPosition = rapid.Custom(func(t *rapid.T) Position {
+		return Position{Datacenter: draw(t, genText), Cluster: draw(t, genUint), Index: draw(t, genUint), Added: draw(t, genBool)}
+	})
 	genResult = rapid.Custom(func(t *rapid.T) catalog.Result {
 		return catalog.Result{OK: draw(t, genBool), Err: draw(t, genText), Index: draw(t, genUint), Txn: draw(t, genMaybe(genTxnAnswer))}
 	})
@@ -142,7 +148,7 @@ var genResponse = rapid.Custom(func(t *rapid.T) Response {
 	if draw(t, genBool) {
 		s.Now = time.Duration(draw(t, rapid.Int64Min(1)))
 		s.Took, s.Final, s.Parked, s.Nonce = genSeconds(t), draw(t, genBool), draw(t, genText), []byte{1}
-		s.Reason, s.Date = Reason(draw(t, rapid.Byte())), genSeconds(t)
+		s.Reason, s.Date, s.Position = Reason(draw(t, rapid.Byte())), genSeconds(t), draw(t, genPosition)
 	}
 	return s
 })

@@ -238,6 +238,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if s.Date != 0 {
 		fields = 19
 	}
+	if s.Position != (Position{}) {
+		fields = 20
+	}
 	p := msgpack.AppendArray(append(slices.Grow(dst, size), Version), fields)
 	p = msgpack.AppendUint(p, s.ID)
 	p = msgpack.AppendUint(p, uint64(s.Code))
@@ -266,6 +269,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if fields > 18 {
 		p = msgpack.AppendInt(p, int64(s.Date))
 	}
+	if fields > 19 {
+		p = appendPosition(p, s.Position)
+	}
 	return p
 }
 
@@ -283,6 +289,7 @@ func DecodeResponse(p []byte) (Response, error) {
 	s.Parked, s.Nonce = codec.Added(r, &more, (*reader).Str), codec.Added(r, &more, (*reader).Bytes)
 	s.Reason = Reason(codec.Added(r, &more, (*reader).Small))
 	s.Date = time.Duration(codec.Added(r, &more, (*reader).Int))
+	s.Position = codec.Added(r, &more, readPosition)
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return Response{}, err

@@ -134,7 +134,7 @@ const (
 	Overloaded
 	// Denied: the client's token does not allow it, or does not exist. Err says why.
 	Denied
-	// Late: it was Request.Until already. Nothing was changed.
+	// Late: it was Request.Until already, or the write needs a newer position (Write.After). Nothing was changed.
 	Late
 	// Missing: the request had a write's ID alone, and the leader does not know that write. Nothing was changed.
 	Missing
@@ -196,6 +196,8 @@ type Response struct {
 	Now time.Duration
 	// Date is a wall clock on which servers agree, and comes with Now; 0: unknown.
 	Date time.Duration
+	// Position is a recent one of the datacenter that the request is for, and comes with Now; zero: the sender knows none.
+	Position Position
 	// Took is how long the sender had such a request.
 	Took time.Duration
 	// Final tells that this is the outcome of a write, and not only that of one attempt.

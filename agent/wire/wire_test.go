@@ -183,6 +183,10 @@ func wholeResponse(s Response) []byte {
 		for ; p[3] < 19; p[3]++ {
 			p = append(p, 0)
 		}
+		if p[3] < 20 {
+			p[3]++
+			p = appendPosition(p, Position{})
+		}
 		return p
 	}
 	if p[1]&15 < 12 {
@@ -193,8 +197,8 @@ func wholeResponse(s Response) []byte {
 		p[1]++
 		p = msgpack.AppendInt(p, 0)
 	}
-	p = append(msgpack.AppendArray([]byte{Version}, 19), p[2:]...)
-	return append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0, 0)
+	p = append(msgpack.AppendArray([]byte{Version}, 20), p[2:]...)
+	return appendPosition(append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0, 0), Position{})
 }
 
 // wholeCommand writes the last field of a command even if it is empty.

@@ -29,6 +29,44 @@ type Write struct {
 	Age time.Duration
 	// Key is set if the client chose the ID.
 	Key *Key
+	// After dates the write in the logs that it may reach. It is empty if an agent on its way runs concord.7.
+	After []Position
+}
+
+// Position is a committed entry in the log of a datacenter.
+type Position struct {
+	Datacenter string
+	// Cluster tells the log from those of the datacenter's other clusters, in which the index means something else.
+	Cluster uint64
+	// Index is Raft's; 0: the agent knows none.
+	Index uint64
+	// Added tells that the write got this position only after an attempt with an unknown outcome.
+	Added bool
+}
+
+// In is the write's position in a datacenter, or the zero one.
+func (w *Write) In(datacenter string) Position {
+	for _, p := range w.After {
+		if p.Datacenter == datacenter {
+			return p
+		}
+	}
+	return Position{}
+}
+
+// leastPosition is the size of the shortest encoded position.
+const leastPosition = 5
+
+func appendPosition(p []byte, at Position) []byte {
+	p = msgpack.AppendString(msgpack.AppendArray(p, 4), at.Datacenter)
+	return msgpack.AppendBool(msgpack.AppendUint(msgpack.AppendUint(p, at.Cluster), at.Index), at.Added)
+}
+
+func readPosition(r *reader) Position {
+	more := r.Fields(4)
+	at := Position{Datacenter: r.Str(), Cluster: r.Uint(), Index: r.Uint(), Added: r.Bool()}
+	r.Skip(more)
+	return at
 }
 
 // Key describes a client's request that has an idempotency key.
@@ -67,9 +105,16 @@ func appendWrite(p []byte, q *Request) []byte {
 		return append(p, msgpack.CodeNil)
 	}
 	var name [len(WriteID{}) + keySize]byte
-	p = msgpack.AppendBytes(msgpack.AppendArray(p, 5), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
+	fields := 5
+	if len(q.Write.After) > 0 {
+		fields = 7
+	}
+	p = msgpack.AppendBytes(msgpack.AppendArray(p, fields), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
 	p = msgpack.AppendInt(msgpack.AppendInt(p, int64(q.Write.Age)), int64(q.Until))
-	return appendProcedure(msgpack.AppendBytes(p, q.Command), q.Procedure)
+	if p = appendProcedure(msgpack.AppendBytes(p, q.Command), q.Procedure); fields > 5 {
+		p = codec.AppendList(append(p, msgpack.CodeNil), q.Write.After, appendPosition)
+	}
+	return p
 }
 
 // readWrite reads that field, and puts what it asks for into q.
@@ -90,6 +135,10 @@ func readWrite(r *reader, q *Request) (w Write) {
 	}
 	if _, later := q.Procedure.(*UnknownProcedure); q.Read != nil || q.Procedure != nil && !later && !q.Logged() {
 		r.Fail("a write ID without a write")
+	}
+	if more >= 2 {
+		r.Skip(1)
+		w.After, more = codec.ReadList(r, leastPosition, readPosition), more-2
 	}
 	r.Skip(more)
 	return w
