@@ -87,6 +87,8 @@ func (h callHost) View() forward.View {
 
 func (h callHost) Fresh() time.Duration { return h.n.server.fresh() }
 
+func (h callHost) Position() wire.Position { return h.n.server.position() }
+
 func (h callHost) OnStandIn() { h.n.server.watches.giveBack(h.n.calls.GoesToStandIn, h.n.calls.Route) }
 
 func (h callHost) LeaderLevel() uint8 { return h.n.server.levelOf(h.n.server.leader) }

@@ -8,14 +8,17 @@ import (
 	"concord/agent/node/forward"
 	"concord/agent/node/machine"
 	"concord/agent/wire"
+	"concord/catalog/level"
 )
 
 // dedup keeps a leader from proposing a write again that has a receipt (forward/DESIGN.md). The forwarder does so for writes
 // that have none yet, because they are still running.
 type dedup struct {
-	calls   *forward.Forwarder
-	leadsIn func(term uint64) bool
-	counted func() time.Duration // the present time, by Clock.Counted
+	calls    *forward.Forwarder
+	leadsIn  func(term uint64) bool
+	counted  func() time.Duration // the present time, by Clock.Counted
+	position func() wire.Position
+	finished func() bool // the upgrade from concord.7
 
 	receipts *machine.Receipts
 	term     uint64        // of the last applied entry
@@ -27,7 +30,9 @@ func newDedup(s *server, receipts *machine.Receipts) *dedup {
 		receipts = new(machine.Receipts)
 	}
 	counted := func() time.Duration { return s.n.clock.Counted(s.n.now) }
-	return &dedup{calls: s.n.calls, leadsIn: s.leadsIn, counted: counted, receipts: receipts, stamped: counted()}
+	finished := func() bool { return s.levels.Stored() >= level.Concord8 }
+	return &dedup{calls: s.n.calls, leadsIn: s.leadsIn, counted: counted, position: s.position, finished: finished,
+		receipts: receipts, stamped: counted()}
 }
 
 // ready tells whether this server leads, and has the receipts of all earlier terms.
@@ -47,14 +52,11 @@ func (d *dedup) applied(term uint64, stamps bool) {
 func (d *dedup) sinceStamp() time.Duration { return max(0, d.counted()-d.stamped) }
 
 // lookUp returns the receipt of a write, or a refusal if the write has none and still must not begin. It returns neither
-// for a new write.
+// for a new write. A refusal with the code Late asks for a newer position.
 func (d *dedup) lookUp(c *call) (_ *wire.Receipt, refusal *wire.Response) {
 	id := c.Write
 	id.Age = d.calls.Age(c)
 	receipt, covered, err := d.find(id, ownerOf(c))
-	if covered = min(covered+d.sinceStamp(), maxWriteAge); id.Key != nil {
-		covered = machine.KeyRetention
-	}
 	switch {
 	case err != nil:
 		return nil, forward.Unknown(err.Error())
@@ -65,14 +67,39 @@ func (d *dedup) lookUp(c *call) (_ *wire.Receipt, refusal *wire.Response) {
 	case id.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
 		return nil, &wire.Response{Code: wire.Busy,
 			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"}
-	case id.Age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < id.Age:
-		return nil, final(forward.Unknown("the write is too old to look up"))
 	}
-	return nil, nil
+	return nil, d.uncovered(&id, covered)
+}
+
+// uncovered refuses a write that may have been applied before the receipts begin. Only the age can tell if the write, or
+// an earlier attempt of it, may have met concord.7.
+func (d *dedup) uncovered(w *wire.Write, covered machine.Coverage) *wire.Response {
+	here := d.position()
+	after, dated := w.In(here.Datacenter), len(w.After) > 0 && d.finished()
+	switch {
+	case (!dated || after.Added) && d.tooOld(w, covered.Time):
+	case !dated || after.Cluster == here.Cluster && after.Index >= max(1, covered.After):
+		return nil
+	case after.Index == 0 || w.Age == 0:
+		return &wire.Response{Code: wire.Late}
+	}
+	return final(forward.Unknown("the write is too old to look up"))
+}
+
+func (d *dedup) tooOld(w *wire.Write, covered time.Duration) bool {
+	if covered = min(covered+d.sinceStamp(), maxWriteAge); w.Key != nil {
+		covered = machine.KeyRetention
+	}
+	return w.Age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < w.Age
+}
+
+// position is the last entry that this server has applied.
+func (s *server) position() wire.Position {
+	return wire.Position{Datacenter: s.n.cfg.Datacenter, Cluster: machine.EpochOfCluster(s.config.Cluster), Index: s.applied}
 }
 
 // find is Receipts.Find. The denial of another token says nothing about this one.
-func (d *dedup) find(w wire.Write, owner uint64) (r *wire.Receipt, covered time.Duration, err error) {
+func (d *dedup) find(w wire.Write, owner uint64) (r *wire.Receipt, covered machine.Coverage, err error) {
 	r, covered, err = d.receipts.Find(&w)
 	if err == nil && r != nil && w.Key != nil && r.Owner != owner && r.Result != nil && r.Result.IsDenial() {
 		r = nil

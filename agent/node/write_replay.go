@@ -11,10 +11,12 @@ func (s *server) takesRepeated(c *call) bool {
 	switch receipt, refusal := s.dedup.lookUp(c); {
 	case receipt != nil:
 		s.respondFromReceipt(c, receipt)
-	case refusal != nil:
-		s.n.calls.Respond(c, refusal)
-	default:
+	case refusal == nil:
 		return false
+	case refusal.Code == wire.Late:
+		s.n.calls.AskForPosition(c)
+	default:
+		s.n.calls.Respond(c, refusal)
 	}
 	return true
 }

@@ -4,6 +4,7 @@ import "time"
 
 // A hypervisor may stop both clocks of a machine, which the machine cannot notice. Only servers show it, and after a
 // long stop those may be others than before. Their Elapsed times have nothing in common, so they also share a Date.
+// That keeps a stopped relay from passing on a write whose client has left, and dates the retries that meet concord.7.
 
 const (
 	// leastStop is the shortest stop that counts. A reading that was delayed on its way looks like a shorter one.

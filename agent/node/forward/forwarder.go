@@ -72,6 +72,7 @@ type Forwarder struct {
 	standIn  standIn
 
 	canceling canceling
+	positions positions
 }
 
 // New returns a Forwarder without calls. It numbers attempts from a random start, so a response to an attempt from
@@ -81,7 +82,7 @@ func New(cfg Config, host Host, rng *prng.Rand) *Forwarder {
 		jitter: rng.Fork("jitter"), writes: map[wire.WriteID]*Call{}, contacts: map[transport.Addr]*contact{},
 		tokens: map[uint64]*Call{}, wakeAt: tick.Never, sent: map[uint64]*Call{}, checkAt: tick.Never,
 		earlier: map[uint64]*earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
-		outages: map[string]outage{},
+		outages: map[string]outage{}, positions: positions{heard: map[string]heardPosition{}},
 		waiting: newWaitingReads(), canceling: canceling{at: never, from: map[inbound]map[uint64]*Call{}},
 		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]time.Duration{}}}
 }

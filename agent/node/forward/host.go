@@ -43,6 +43,8 @@ type Server interface {
 	View() View
 	// Fresh is the last time at which this server's state had all commits, or 0 if that is unknown.
 	Fresh() time.Duration
+	// Position is the last entry in that state.
+	Position() wire.Position
 	// OnStandIn routes the blocking queries again for which GoesToStandIn now holds.
 	OnStandIn()
 	// LeaderLevel is the format level of View.Leader.

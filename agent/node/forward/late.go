@@ -171,8 +171,10 @@ func (f *Forwarder) resendLate(c *Call, resp *wire.Response) {
 	if f.failUnreachable(c, &c.attempt, resp.Why()) {
 		return
 	}
-	if c.relayed && c.retries.wasLate {
-		f.respond(c, f.tooLate(c))
+	if c.relayed && (c.retries.wasLate || lacksPosition(c, resp)) {
+		refusal := f.tooLate(c)
+		refusal.Position = resp.Position
+		f.respond(c, refusal)
 		return
 	}
 	c.retries.wasLate = true
@@ -246,4 +248,7 @@ func (f *Forwarder) Delegate(c *Call, datacenter string, done func(*wire.Respons
 	}}
 }
 
-func (f *Forwarder) onDelegateFailed(c *Call, in input) { f.resendOrRespond(c, in.resp) }
+func (f *Forwarder) onDelegateFailed(c *Call, in input) {
+	f.learnPosition(c, in.resp)
+	f.resendOrRespond(c, in.resp)
+}

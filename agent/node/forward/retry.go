@@ -36,6 +36,7 @@ func (f *Forwarder) onResponse(c *Call, in input) {
 	f.noteResponse(c, &c.attempt, resp)
 	c.Trail.nest(resp.Trace, f.now)
 	f.learnClock(&c.attempt, resp)
+	f.learnPosition(c, resp)
 	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {
 		f.demote(c.attempt.target) // another server may know more
 		c.retries.leaderless = resp.Why() == wire.ReasonNoLeader
@@ -206,6 +207,9 @@ func (f *Forwarder) reply(c *Call, resp *wire.Response) {
 		if c.times.startBy != 0 || isCheckup(resp) {
 			timed.Now, timed.Took = f.elapsed(), f.elapsed()-c.times.arrived
 			timed.Date = f.host.Clock.Date(f.now, f.wall)
+			if timed.Position.Index == 0 {
+				timed.Position = f.positionIn(f.destination(c), f.view())
+			}
 		}
 		f.host.Agent.Reply(c.Origin, &timed)
 	}

@@ -35,6 +35,7 @@ func (f *Forwarder) route(c *Call) {
 		return
 	}
 	v := f.view()
+	f.date(c, v)
 	if c.Write.HasID() && v.Leads && !f.crosses(c.Req) && f.deduplicate(c, v) {
 		return
 	}

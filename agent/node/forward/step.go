@@ -154,6 +154,7 @@ func (f *Forwarder) OnResponse(from transport.Addr, resp *wire.Response) {
 	if a, ok := f.earlier[resp.ID]; ok && a.target == from {
 		a.lost = true
 		f.learnClock(&a.attempt, resp) // on a long link, all attempts are overdue until its round trip is known
+		f.learnPosition(a.call, resp)
 		f.step(a.call, belated, input{resp: resp, attempt: &a.attempt})
 	}
 	if c := f.sent[resp.ID]; c != nil && c.attempt.target == from {

@@ -365,6 +365,7 @@ func (n *node) Reply(to Origin, resp *wire.Response) {
 
 func (n *node) Received(*wire.Request, *wire.Response) {}
 func (n *node) Fresh() time.Duration                   { return n.w.now }
+func (n *node) Position() wire.Position                { return wire.Position{Datacenter: n.f.Datacenter, Index: 1} }
 func (n *node) OnStandIn()                             {}
 func (n *node) LeaderLevel() uint8                     { return level.Newest }
 func (n *node) View() View                             { return n.view }

@@ -28,6 +28,16 @@ type Receipts struct {
 	// old and young belong to the generations of keyed.
 	old, young bytesByOwner
 	stale      uint64 // the store has expired receipts of keys up to this index
+	// Every write behind these indexes has its receipt.
+	recentGone, keyedGone uint64
+}
+
+// Coverage says how far the receipts reach back. A write without a receipt was not applied within that part of the log.
+type Coverage struct {
+	// After is the index behind which that part begins.
+	After uint64
+	// Time is its length, up to the last stamp.
+	Time time.Duration
 }
 
 const (
@@ -35,6 +45,8 @@ const (
 	KeyRetention = 10 * time.Minute
 	// always is the floor of a state that has all receipts.
 	always = -24 * time.Hour
+	// headBytes is the size of the record keyReceiptsHead.
+	headBytes = 40
 )
 
 // Keys in the store. Those of receipts end with the index of their batch.
@@ -45,18 +57,20 @@ const (
 	tableKeyed  = 0x0a
 )
 
-// Find returns the receipt of a write, nil if there is none. Then the write was not applied within the time covered,
-// which ends at the last stamp.
-func (r *Receipts) Find(w *wire.Write) (found *wire.Receipt, covered time.Duration, err error) {
+// Find returns the receipt of a write, or else what the receipts of such writes cover.
+func (r *Receipts) Find(w *wire.Write) (found *wire.Receipt, covered Coverage, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, window := range [...]*receipts.Window{&r.keyed, &r.recent} {
 		if p := window.Find(w.ID, w.Age == 0 && w.Key == nil, receiptID); p != nil {
 			receipt, err := wire.DecodeReceipt(p)
-			return &receipt, 0, err
+			return &receipt, Coverage{}, err
 		}
 	}
-	return nil, r.time - r.floor, nil
+	if covered = (Coverage{r.recentGone, r.time - r.floor}); w.Key != nil {
+		covered.After = r.keyedGone
+	}
+	return nil, covered, nil
 }
 
 // add keeps the result of a stamped command. A result that anybody can cause does not take the room of keys. The leader
@@ -102,18 +116,20 @@ func (r *Receipts) save(b store.Batch, index uint64, restored bool) error {
 		if len(w.Old.Data) > 0 {
 			r.floor = max(r.floor, w.Old.Time)
 		}
-		err = errors.Join(err, r.expire(b, w, tableRecent))
+		err = errors.Join(err, r.expire(b, w, tableRecent, &r.recentGone))
 	}
 	if r.stale > 0 {
 		err = errors.Join(err, b.DeleteRange(receiptsKey(tableKeyed, 0), receiptsKey(tableKeyed, r.stale+1)))
 		r.stale = 0
 	}
 	if r.time-r.keyed.Old.Time >= KeyRetention {
-		err = errors.Join(err, r.expire(b, &r.keyed, tableKeyed))
+		err = errors.Join(err, r.expire(b, &r.keyed, tableKeyed, &r.keyedGone))
 		r.old, r.young = r.young, nil
 	}
-	head := binary.BigEndian.AppendUint64(make([]byte, 0, 24), index)
-	head = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(head, uint64(r.time)), uint64(r.floor))
+	head := make([]byte, 0, headBytes)
+	for _, n := range [...]uint64{index, uint64(r.time), uint64(r.floor), r.recentGone, r.keyedGone} {
+		head = binary.BigEndian.AppendUint64(head, n)
+	}
 	return errors.Join(err, b.Set(keyReceiptsHead, head))
 }
 
@@ -128,8 +144,9 @@ func (r *Receipts) saveNew(b store.Batch, w *receipts.Window, table byte, index 
 	return nil
 }
 
-func (r *Receipts) expire(b store.Batch, w *receipts.Window, table byte) error {
+func (r *Receipts) expire(b store.Batch, w *receipts.Window, table byte, upTo *uint64) error {
 	if gone := w.Rotate(r.time); len(gone.Data) > 0 {
+		*upTo = max(*upTo, gone.Index)
 		return b.DeleteRange(receiptsKey(table, 0), receiptsKey(table, gone.Index+1))
 	}
 	return nil
@@ -146,6 +163,7 @@ func (r *Receipts) load(st store.Reader, applied uint64) error {
 	if index != applied {
 		floor = now
 	}
+	recentGone, keyedGone := goneIn(head, applied)
 	recent, keyed := receipts.Generation{Time: now}, receipts.Generation{Time: now}
 	var owners bytesByOwner
 	err = errors.Join(err, loadReceipts(&recent, st, tableRecent, nil), loadReceipts(&keyed, st, tableKeyed, &owners))
@@ -156,8 +174,19 @@ func (r *Receipts) load(st store.Reader, applied uint64) error {
 	defer r.mu.Unlock()
 	r.time, r.floor, r.used = now, floor, len(head) > 0
 	r.recent, r.keyed = receipts.Window{Old: recent}, receipts.Window{Old: keyed}
-	r.old, r.young = owners, nil
+	r.old, r.young, r.recentGone, r.keyedGone = owners, nil, recentGone, keyedGone
 	return nil
+}
+
+// goneIn reads up to which indexes receipts have expired. concord.7 does not note that, so any of its receipts may have.
+func goneIn(head []byte, applied uint64) (recent, keyed uint64) {
+	switch {
+	case len(head) == 0:
+		return 0, 0
+	case len(head) < headBytes || binary.BigEndian.Uint64(head) != applied:
+		return applied, applied
+	}
+	return binary.BigEndian.Uint64(head[24:]), binary.BigEndian.Uint64(head[32:])
 }
 
 // loadReceipts reads a table. It adds the bytes of each token to owners, unless that is nil.

@@ -91,7 +91,7 @@ func (r *Receipts) youngKeysExpired(after time.Duration) bool {
 // dropStaleKeys drops all receipts of keys if the newest has expired. A new one would prolong those of its generation.
 func (r *Receipts) dropStaleKeys() {
 	if r.keyed.Sealed > 0 && r.youngKeysExpired(0) {
-		r.stale = r.keyed.Young.Index
+		r.stale, r.keyedGone = r.keyed.Young.Index, max(r.keyedGone, r.keyed.Young.Index)
 		r.keyed, r.old, r.young = receipts.Window{Old: receipts.Generation{Time: r.time}}, nil, nil
 	}
 }

@@ -31,7 +31,7 @@ func applyStamped(t *testing.T, m *Machine, tick time.Duration, key *wire.Key, c
 func find(t *testing.T, m *Machine, index uint64) (*wire.Receipt, time.Duration) {
 	r, covered, err := m.Receipts().Find(&wire.Write{ID: writeID(index), Age: 1})
 	require.NoError(t, err)
-	return r, covered
+	return r, covered.Time
 }
 
 var (
@@ -138,4 +138,50 @@ func TestLargeResultIsNotKept(t *testing.T) {
 	fill(t, m, 7)
 	r, _ := find(t, m, applyStamped(t, m, 0, nil, readsLarge))
 	require.Nil(t, r.Result)
+}
+
+// Each write behind the index that is covered has its receipt, also after a restart and at the receiver of a snapshot.
+func TestCoverageByIndex(t *testing.T) {
+	t.Parallel()
+	for name, key := range map[string]*wire.Key{"ordinary": nil, "with keys": {}} {
+		for _, tick := range []time.Duration{KeyRetention / 25, KeyRetention / 2, KeyRetention} {
+			d := newDisks()
+			m, follower := machineOn(t, d), machineOn(t, newDisks())
+			fill(t, m, 0)
+			first := m.Index() + 1
+			for range 60 {
+				applyStamped(t, m, tick, key, smallWrite)
+			}
+			for _, w := range chunks(t, m, "b") {
+				require.NoError(t, follower.WriteChunk(w))
+			}
+			require.NoError(t, m.Close())
+			for _, m := range []*Machine{m, follower, machineOn(t, d)} {
+				_, covered, err := m.Receipts().Find(&wire.Write{Key: key})
+				require.NoError(t, err)
+				require.Greater(t, covered.After, first, name)
+				for index := first; index <= m.Index(); index++ {
+					r, _ := find(t, m, index)
+					require.Equal(t, index > covered.After, r != nil, "%s: %d", name, index)
+				}
+			}
+		}
+	}
+}
+
+// concord.7 does not note the index of the receipts that it drops.
+func TestCoverageAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	d := newDisks()
+	m := machineOn(t, d)
+	index := applyStamped(t, m, time.Second, nil, smallWrite)
+	head, _, err := m.st.Get(keyReceiptsHead)
+	require.NoError(t, err)
+	b := m.st.NewBatch()
+	require.NoError(t, b.Set(keyReceiptsHead, head[:24]))
+	require.NoError(t, b.Commit(store.NoSync))
+	require.NoError(t, m.Close())
+	_, covered, err := machineOn(t, d).Receipts().Find(&wire.Write{})
+	require.NoError(t, err)
+	require.Equal(t, index, covered.After)
 }

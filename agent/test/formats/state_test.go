@@ -99,7 +99,7 @@ func TestSnapshots(t *testing.T) {
 // TestReceipts: the stamps of writes in the log, and their receipts in the state.
 func TestReceipts(t *testing.T) {
 	t.Parallel()
-	from, to := memory(t), memory(t)
+	from := memory(t)
 	stamps := []*wire.Stamp{{ID: wire.WriteID{1}, Owner: 7, Tick: 300}, filled(&wire.Stamp{}, "Retry")}
 	var log []raft.Entry
 	for i, c := range []catalog.Command{&catalog.KVWrite{Op: catalog.KVSet, Key: "k"}, &catalog.Deregister{Node: "n"}} {
@@ -109,12 +109,15 @@ func TestReceipts(t *testing.T) {
 	out, err := from.Machine.Apply(log)
 	require.NoError(t, err)
 	sent := send(t, from)
-	sent.Chunk = frozen(t, "state/receipts", sent.Chunk)
-	require.NoError(t, to.Machine.WriteChunk(sent))
-	for i, stamp := range stamps {
-		found, _, err := to.Machine.Receipts().Find(&wire.Write{ID: stamp.ID, Age: 1})
-		require.NoError(t, err)
-		require.Equal(t, &wire.Receipt{Stamp: *stamp, Result: &out.Results[i]}, found)
+	for _, chunk := range [][]byte{kept(t, "state/receipts", nil), frozen(t, "state/receipts-covered", sent.Chunk)} {
+		to := memory(t)
+		sent.Chunk = chunk
+		require.NoError(t, to.Machine.WriteChunk(sent))
+		for i, stamp := range stamps {
+			found, _, err := to.Machine.Receipts().Find(&wire.Write{ID: stamp.ID, Age: 1})
+			require.NoError(t, err)
+			require.Equal(t, &wire.Receipt{Stamp: *stamp, Result: &out.Results[i]}, found)
+		}
 	}
 }
 
