@@ -60,7 +60,7 @@ func (o Options) engineRequirements() []requirement {
 		{keys("faults.impatient"), "twins, namesakes or recoveries", o.hasFault("twin", "namesake", "recover", "replace-quorum")},
 		{keys("rotate-key stranger"), "encrypted", o.Encrypted},
 		{keys("forge"), "encrypted off", !o.Encrypted},
-		{keys("old-responses"), "2 hosts", o.Servers+o.Agents > 1 || remote},
+		{keys("old-responses long-stop"), "2 hosts", o.Servers+o.Agents > 1 || remote},
 		{keys("hold"), "2 servers", max(o.Servers, o.Remote.Servers) >= 2},
 		{keys("vm-pause slow-clocks"), "3 servers", max(o.Servers, o.Remote.Servers) >= 3},
 		{keys("ring"), "5 servers", max(o.Servers, o.Remote.Servers) >= 5},

@@ -31,6 +31,7 @@ var presets = map[string]func(seed uint64) Options{
 	"damage":   damaging,
 	"space":    fillingDisks,
 	"late":     late,
+	"stops":    stopping,
 	"ailing":   ailing,
 	"upgrade":  upgrading,
 	"overload": overloaded,
@@ -67,6 +68,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	space    disks of different sizes fill up, while servers restart and take slow snapshots
 //	procedures writes that are no commands lose their responses, and wait in paused servers
 //	late     messages of Raft come late or twice, and leases are wrong
+//	stops    hosts stop with their clocks for minutes, and then retry writes that were applied
 //	ailing   one server at a time is half alive, and reads, ages and the failure tolerance must stay true
 //	upgrade  the last release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
