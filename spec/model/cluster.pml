@@ -9,6 +9,8 @@
 //     LOST_DISKS  how often a disk is lost, or set aside as damaged. ANY is no limit.
 //     LOST_TAILS  how often a server finds the end of its log damaged, and knows where that was. ANY is no limit.
 //     STATELESS   how many servers may be without a state at once. It needs SNAPSHOTS.
+//     ROLLBACKS   how often a server takes an image of its disk, to which it may return later
+//     COPIES      how many servers get a second machine from such an image. The two take turns, any number of times.
 //
 // It sets each of these to 1 or 0:
 //
@@ -19,7 +21,15 @@
 //     SLOW_VOTES  each vote may be a step of its own, and an admission takes two
 //     COMMIT_FILE a server stores its commit index apart from its log, and restarts with it
 //     FOUND_LOGS  a lost log may become readable again, and its server then takes it back
-//     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
+//     WITNESSES   servers keep testimony of each other's disks. ROLLBACKS and COPIES imply it.
+//
+// A disk goes back only if it then lacks a witnessed entry, and its server is shown that entry at once. Each of these
+// lifts a part of that assumption, and so has a counterexample:
+//
+//     LATE_WITNESSES    the server may act before it is shown the entry
+//     FORGOTTEN_VOTES   with ROLLBACKS, the image may lack only a term or a vote
+//     FORGOTTEN_ENTRIES with ROLLBACKS, the image may lack only entries that are in no testimony
+//     CURRENT_COPIES    with COPIES, a machine may take its turn although it lacks no witnessed entry
 #include "common.pml"
 
 mtype = {
@@ -32,7 +42,9 @@ mtype = {
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
   sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation,
   snapshot_is_news__stateless, voter_has_timer__stateless, own_state_is_needed,
-  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs, keeps_log__lost_tails
+  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs, keeps_log__lost_tails,
+  notices_rollback, disk_not_lost__rollbacks, caught_up__rollbacks, candidate_caught_up__rollbacks, admitted_first__rollbacks,
+  no_false_alarm__commits, no_false_alarm__late_commits, no_false_alarm__empty_logs, no_false_alarm__admissions
 };
 
 #include "cluster_state.pml"
@@ -42,14 +54,16 @@ mtype = {
 
 inline sync(s) { copy(DISK(s), s) }
 
-#define MAY_SYNC (term[self] != term[DISK(self)] || voted[self] != voted[DISK(self)] || last[self] != last[DISK(self)])
+#define MAY_SYNC (term[self] != term[DISK(self)] || voted[self] != voted[DISK(self)] || last[self] != last[DISK(self)] || \
+  IS_ROLLED_BACK(self) != IS_ROLLED_BACK(DISK(self)))
 
 inline restart() {
   stepDown(self);
   copy(self, DISK(self));
   WHEN(WAIVED(keeps_term_and_vote), voted[self] = false);
-  WHEN((WAIVED(keeps_log) || ROLLBACKS) && LENGTH(self) > 1, last[self] = POSITION_IN(TERM(last[self]), LENGTH(self) - 1));
-  WHEN(last[self] == 0, admittedAt[self] = 0);
+  WHEN(WAIVED(keeps_log) && LENGTH(self) > 1, last[self] = POSITION_IN(TERM(last[self]), LENGTH(self) - 1));
+  WHEN(last[self] == 0 && !IS_ROLLED_BACK(self), admittedAt[self] = 0);
+  readmittedAt[self] = 0;
   question[self] = 0;
   installing[self] = 0;
   sync(self);
@@ -74,7 +88,8 @@ inline loseDisk() {
   copy(ASIDE(self), DISK(self));
 #endif
   stepDown(self);
-  term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0;
+  erase(self);
+  storedCommit[self] = 0;
   stateless = stateless & ~ONLY(self);
   sync(self);
   restart();
@@ -90,7 +105,7 @@ inline takeLogBack() {
   printf("takeLogBack %c\n", NAME(self));
   stepDown(self);
   copy(DISK(self), ASIDE(self));
-  dropAside(self);
+  erase(ASIDE(self));
   restart()
 }
 
@@ -200,7 +215,7 @@ inline append(changed) {
 #define SETTLED_VOTERS(t) VOTERS_AT(t, (committed[t] > 0 -> committed[t] : TERM_START(t)))
 
 // A change gives a server the vote, or takes it away. A removed server is a nonvoter that gets no more messages.
-#define MAY_CHANGE(s) (s < SERVERS && MAY_APPEND && (REMOVALS || IN(s, lost | ~VOTERS(self))) && \
+#define MAY_CHANGE(s) (s < SERVERS && MAY_APPEND && (REMOVALS || IN(s, lost | ~VOTERS(self)) || IS_ROLLED_BACK(s)) && \
   RULE(own_term_committed__changes, IS_READY(term[self])) && \
   RULE(one_change_at_a_time, VOTERS(self) == SETTLED_VOTERS(term[self])) && \
   (IN(s, VOTERS(self)) -> VOTERS(self) != ONLY(s) : RULE(promotes_with_log, MATCHED(term[self], s) > 0)))
@@ -229,8 +244,10 @@ inline commit(index) {
 
 // The admission of an empty server, by the leader of term t. Unused identities are alike, so they join in their order.
 
-#define MAY_ASK(t) (t <= TERMS && BLANK(self) && admittedAt[self] == 0 && self <= joined && t >= term[self] && \
+#define MAY_ASK(t) (t <= TERMS && NEEDS_ADMISSION && self <= joined && t >= term[self] && \
   MAY_READ(t) && (SLOW_VOTES || NEWCOMER(t)) && RULE(read_quorum, QUORUM(THOSE(RESPONDS, t), VOTERS(leader[t]))))
+
+#define NEEDS_ADMISSION (BLANK(self) && admittedAt[self] == 0 || IS_ROLLED_BACK(self))
 
 #define NEWCOMER(t) \
   RULE(admitted_as_newcomer, !IN(self, (WAIVED(names_voter) -> VOTERS(leader[t]) : POSSIBLE_VOTERS(t))))
@@ -238,12 +255,12 @@ inline commit(index) {
 inline askAdmission(t) {
   adoptTerm(self, t);
   joined = MAX(joined, self + 1);
-#if SLOW_VOTES
-  printf("askAdmission %c in term %d\n", NAME(self), t);
-  question[self] = POSITION(t, committed[t])
-#else
-  admit(POSITION(t, committed[t]))
-#endif
+  if
+  :: SLOW_VOTES || IS_ROLLED_BACK(self) ->
+    printf("askAdmission %c in term %d\n", NAME(self), t);
+    question[self] = POSITION(t, committed[t])
+  :: else -> admit(POSITION(t, committed[t]))
+  fi
 }
 
 // The answer has the commit index from the beginning of its round of heartbeats, and the voters from its end. At most
@@ -262,7 +279,8 @@ inline admit(position) {
 #define TAKES_FROM(t) (t <= TERMS && RULE(current_term, t >= term[self]) && ENTRY(t, 1) && leader[t] != self && ADMITTED)
 
 // Without an admission, an empty server would believe any old message that calls it no voter.
-#define ADMITTED (!BLANK(self) || admittedAt[self] || WAIVED(admitted_first) && self >= FOUNDERS)
+#define ADMITTED (MAY_ACKNOWLEDGE(self) && (!BLANK(self) || admittedAt[self] || WAIVED(admitted_first) && self >= FOUNDERS))
+#define MAY_ACKNOWLEDGE(s) RULE(admitted_first__rollbacks, !AWAITS_READMISSION(s))
 
 // Only a nonvoter gains by a heartbeat, because its response permits a promotion.
 #define MAY_HEAR(t) (t > term[self] && TAKES_FROM(t) && HAS_LEADER(t) && !IN(self, VOTERS(leader[t])))
@@ -340,21 +358,37 @@ inline beginOwnInstall(p) {
   installing[self] = POSITION_IN(TERM(p), INDEX(p))
 }
 
+#include "cluster_witnesses.pml"
+
 // A server acknowledges all that it may, at once. The leader never forgets that, because a late copy may remind it.
 inline acknowledge(s) {
   n = term[s];
   if
-  :: HAS_LEADER(n) && RULE(acknowledges_durable, term[DISK(s)] == n) ->
+  :: HAS_LEADER(n) && RULE(acknowledges_durable, term[DISK(s)] == n) && MAY_ACKNOWLEDGE(s) ->
     k = (WAIVED(acknowledges_durable) -> last[s] : last[DISK(s)]);
     findCommonPrefix(k, n);
+#if IMAGES && SLOW_DISKS
+    k = common; // the disk may still have entries that a readmission has dropped
+    findCommonPrefix(last[s], n);
+    common = MIN(common, k);
+#endif
     WHEN(WAIVED(acknowledges_match), common = LENGTH(s));
-    MATCHED(n, s) = MAX(MATCHED(n, s), common)
+    MATCHED(n, s) = MAX(MATCHED(n, s), common);
+#if TESTIMONY
+    witness(s, n, common)
+#endif
   :: else
   fi
 }
 
 inline afterStep() {
+#if IMAGES
+  testify(self); // before it acknowledges anything
+#endif
   for (j : 0 .. SERVERS - 1) { acknowledge(j); forgetDetails(j) }
+#if TESTIMONY
+  for (j : 0 .. SERVERS - 1) { testify(j) }
+#endif
 #if COMMIT_FILE
   for (j : 0 .. SERVERS - 1) { storeCommit(j) }
 #endif
@@ -377,7 +411,21 @@ proctype server() {
   :: STEP_WITH(AMONG_4, MAY_REQUEST_VOTES, requestVotes)
   :: STEP_WITH(AMONG_8, MAY_VOTE, vote)
   :: STEP(MAY_WIN, win())
-  :: STEP(MAY_BE_ADMITTED, admit(question[self]))
+  :: STEP(MAY_BE_ADMITTED && !IS_ROLLED_BACK(self), admit(question[self]))
+#endif
+#if IMAGES
+  :: STEP(MAY_TAKE_IMAGE, takeImage())
+  :: STEP_WITH(AMONG_8, MAY_BE_READMITTED, readmit)
+  :: STEP(MAY_END_ROLLBACK, endRollback())
+#endif
+#if ROLLBACKS
+  :: STEP(MAY_ROLL_BACK, rollBack())
+#endif
+#if COPIES
+  :: STEP(MAY_TAKE_TURNS, takeTurns())
+#endif
+#if LATE_WITNESSES
+  :: STEP(HAS_FORGOTTEN(self), hearWitness(self))
 #endif
 #if SLOW_DISKS
   :: STEP(MAY_SYNC, printf("sync %c\n", NAME(self)); sync(self))

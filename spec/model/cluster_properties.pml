@@ -1,4 +1,5 @@
 // What must hold in cluster.pml: figure 3 of the paper, fresh reads, and that a leader can be elected.
+// No False Alarm is in cluster_witnesses.pml.
 
 hidden byte newest, candidates, winners, promised;
 
@@ -59,8 +60,8 @@ inline noteResponses() {
 #define STANDS(s) (CAUGHT_UP(s) && IN(s, VOTERS_SINCE(TERM(last[s]), INDEX(newest), LENGTH(s))))
 #define STAND_INS(s) (WAIVED(voters_campaign__when_asked) -> 0 : VOTERS(s) & ~supporters)
 
-#define LACKS_TAIL(s, _) (LOST_TAILS && !REACHES(s, admittedAt[s]))
-#define WHOLE            (~lost & ~THOSE(LACKS_TAIL, 0))
+#define IS_DAMAGED(s, _) (LOST_TAILS && !REACHES(s, admittedAt[s]) || IS_ROLLED_BACK(s))
+#define WHOLE            (~lost & ~THOSE(IS_DAMAGED, 0))
 
 // The fault model promises a leader if a majority has its whole logs, in each configuration that may be in force.
 // A cluster that has committed nothing, and whose first entry is in no whole log, has not been founded.

@@ -8,6 +8,16 @@
 #if STATELESS && !SNAPSHOTS
 #error "choose SNAPSHOTS with STATELESS"
 #endif
+#if ROLLBACKS && COPIES
+#error "choose ROLLBACKS or COPIES"
+#endif
+
+#if ROLLBACKS || COPIES
+#define IMAGES 1
+#else
+#define IMAGES 0
+#endif
+#define TESTIMONY (WITNESSES || IMAGES)
 
 // A position is the term and the index of an entry. The greater of two is the more up to date. 0 is an empty log.
 #define POSITION(t, index) ((t) * 8 + (index))
@@ -18,9 +28,12 @@
 // is Log Matching, which checkAppend checks before a step relies on it.
 #define DISK(s) ((s) + SLOW_DISKS * SERVERS) // where these arrays have the durable state of a server
 #define ASIDE(s) (DISK(s) + FOUND_LOGS * SERVERS) // and the one that it has lost last
-byte last[ASIDE(SERVERS)], term[ASIDE(SERVERS)], voted[ASIDE(SERVERS)], admittedAt[ASIDE(SERVERS)];
+#define IMAGE(s) (ASIDE(s) + IMAGES * SERVERS)    // and its image, or the disk of its other machine
+byte last[IMAGE(SERVERS)], term[IMAGE(SERVERS)], voted[IMAGE(SERVERS)], admittedAt[IMAGE(SERVERS)];
 
-inline dropAside(s) { last[ASIDE(s)] = 0; term[ASIDE(s)] = 0; voted[ASIDE(s)] = false; admittedAt[ASIDE(s)] = 0 }
+#define ROLLED_BACK 255 // an admission that no log reaches
+
+inline erase(d) { last[d] = 0; term[d] = 0; voted[d] = false; admittedAt[d] = 0 }
 
 inline copy(to, from) {
   last[to] = last[from]; term[to] = term[from]; voted[to] = voted[from]; admittedAt[to] = admittedAt[from]
@@ -38,8 +51,24 @@ byte responders[TERMS + 1];        // see noteResponses
 #if !SLOW_VOTES
 hidden
 #endif
-byte votes[SERVERS],     // that a candidate has got
-     question[SERVERS];  // the position that the answer to an empty server will have
+byte votes[SERVERS];     // that a candidate has got
+#if !SLOW_VOTES && !IMAGES
+hidden
+#endif
+byte question[SERVERS];  // the position that the answer to a request for admission will have
+#if !TESTIMONY
+hidden
+#endif
+byte witnessed[SERVERS]; // the last committed entry that any server knows to have been on this one's disk
+#if !IMAGES
+hidden
+#endif
+byte readmittedAt[SERVERS], // the admission that will replace ROLLED_BACK. It is not durable.
+     images,             // how many have been taken
+     imaged,             // the servers that have one
+     formingImages,      // those whose image may vote with an empty log
+     overtaken,          // those whose running machine may have promised what the other one does not know
+     wentBack;           // those that have ever started from an image
 #if !SNAPSHOTS
 hidden
 #endif
@@ -90,14 +119,18 @@ hidden byte i, j, k, n, common, supporters;
 #define LEADS(s)  (leader[term[s]] == s)
 #define BLANK(s)  (last[s] == 0 && !IN(s, forming))
 
+#define IS_ROLLED_BACK(s)     (IMAGES && admittedAt[s] == ROLLED_BACK)
+#define AWAITS_READMISSION(s) (IS_ROLLED_BACK(s) && !readmittedAt[s])
+
 #define REACHES(s, end)    (last[s] >= end)
-#define CAUGHT_UP(s)       RULE(caught_up, REACHES(s, admittedAt[s]))
+#define CAUGHT_UP(s)       (IS_ROLLED_BACK(s) -> WAIVED(caught_up__rollbacks) : RULE(caught_up, REACHES(s, admittedAt[s])))
 #define HAS_TIMER(s)       !(WAIVED(voter_has_timer__stateless) && IN(s, stateless))
-#define RESPONDS(s, t)     (term[s] <= t && RULE(disk_not_lost__heartbeats, !BLANK(s)))
+#define RESPONDS(s, t)     (term[s] <= t && RULE(disk_not_lost__heartbeats, !BLANK(s)) && \
+  RULE(disk_not_lost__rollbacks, !AWAITS_READMISSION(s)))
 
 // Whether s would vote for candidate c in a new term.
 #define SUPPORTS(s, c) (RULE(disk_not_lost__votes, !BLANK(s)) && RULE(log_up_to_date, REACHES(c, last[s])) && \
-  RULE(candidate_caught_up, REACHES(c, admittedAt[s])))
+  (IS_ROLLED_BACK(s) -> WAIVED(candidate_caught_up__rollbacks) : RULE(candidate_caught_up, REACHES(c, admittedAt[s]))))
 
 inline findSupporters(c) { supporters = ONLY(c) | THOSE(SUPPORTS, c) }
 
@@ -129,10 +162,11 @@ inline adoptTerm(s, t) {
 // States that differ only in what no rule will read again become equal.
 inline forgetDetails(s) {
 #if FOUND_LOGS
-  WHEN(last[ASIDE(s)] == 0 || last[DISK(s)] > 0 && !WAIVED(keeps_log__found_logs), dropAside(s));
+  WHEN(last[ASIDE(s)] == 0 || last[DISK(s)] > 0 && !WAIVED(keeps_log__found_logs), erase(ASIDE(s)));
 #endif
   WHEN(last[DISK(s)] > 0, forming = forming & ~ONLY(s); lost = lost & ~ONLY(s));
-  WHEN(last[DISK(s)] >= admittedAt[s] && IS_FINAL(admittedAt[s]), admittedAt[s] = 0; admittedAt[DISK(s)] = 0);
+  WHEN(last[DISK(s)] >= admittedAt[s] && IS_FINAL(admittedAt[s]) && !IS_ROLLED_BACK(DISK(s)),
+    admittedAt[s] = 0; admittedAt[DISK(s)] = 0);
   for (i : 1 .. TERMS) { WHEN(MATCHED(i, s) > 0 && MATCHED(i, s) <= committed[i], MATCHED(i, s) = 1) }
   skip
 }

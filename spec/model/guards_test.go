@@ -46,6 +46,16 @@ var harms = []struct{ run, property, guards string }{
 	{"cluster ENTRIES=2 SLOW_DISKS COMMIT_FILE", "State Machine Safety", "starts_committed"},
 	{"cluster TERMS=1 ENTRIES=5 LOST_DISKS=1 COMMANDS FOUND_LOGS", "Leader Completeness", "keeps_log__found_logs"},
 	{"cluster TERMS=1 ENTRIES=2 LOST_TAILS", "Leader Completeness", "keeps_log__lost_tails"},
+	{"cluster TERMS=1 ENTRIES=2 ROLLBACKS=1", "Leader Completeness", "notices_rollback candidate_caught_up__rollbacks"},
+	{"cluster FOUNDERS=1 TERMS=1 ROLLBACKS=1", "Leader Completeness", "caught_up__rollbacks"},
+	{"cluster ENTRIES=3 COMMANDS ROLLBACKS=1", "Leader Completeness", "admitted_first__rollbacks"},
+	{"cluster TERMS=1 COMMANDS ROLLBACKS=1", "Leader Completeness", "admitted_as_newcomer"},
+	{"cluster TERMS=1 REMOVALS ROLLBACKS=1", "Leader Completeness", "candidate_caught_up"},
+	{"cluster ENTRIES=3 ROLLBACKS=1", "Fresh Reads", "disk_not_lost__rollbacks"},
+	{"cluster FOUNDERS=2 TERMS=1 ENTRIES=3 LOST_DISKS=1 COMMANDS WITNESSES", "No False Alarm", "no_false_alarm__late_commits"},
+	{"cluster TERMS=1 ENTRIES=2 LOST_DISKS=1 WITNESSES", "No False Alarm", "no_false_alarm__empty_logs"},
+	{"cluster TERMS=1 ENTRIES=2 LOST_TAILS WITNESSES", "No False Alarm", "no_false_alarm__admissions"},
+	{"cluster ENTRIES=2 WITNESSES", "No False Alarm", "no_false_alarm__commits"},
 	{"leases", "Fresh Reads", "promise_kept__campaigns promise_kept__votes promise_kept__restarts lease_from_quorum " +
 		"lease_from_quorum__drift"},
 	{"leases TRANSFERS=1", "Fresh Reads", "promise_kept__late_campaigns promise_kept__late_votes " +
@@ -73,7 +83,8 @@ func TestEachGuardIsARuleOfTheJudgeAndHasAHarm(t *testing.T) {
 		harmful = append(harmful, strings.Fields(harm.guards)...)
 	}
 	guards := slices.Concat(guardsOf(t, "cluster"), guardsOf(t, "leases"))
-	require.ElementsMatch(t, guards, harmful)
+	slices.Sort(harmful)
+	require.ElementsMatch(t, guards, slices.Compact(harmful))
 	for _, guard := range guards {
 		rule, _, _ := strings.Cut(guard, "__")
 		require.Contains(t, rules, rule)

@@ -26,6 +26,8 @@ var quickRuns = []string{
 	"cluster SERVERS=4 ENTRIES=3 LOST_DISKS=1 REMOVALS",
 	"cluster TERMS=1 ENTRIES=3 LOST_DISKS=1 SLOW_DISKS SNAPSHOTS SLOW_VOTES STATELESS=1 COMMIT_FILE",
 	"cluster SERVERS=4 TERMS=1 REMOVALS LOST_TAILS",
+	"cluster FOUNDERS=2 TERMS=1 ENTRIES=3 LOST_DISKS=1 COMMANDS FOUND_LOGS LOST_TAILS WITNESSES",
+	"cluster TERMS=1 COPIES=1",
 	"leases TRANSFERS=1 SUSPENSIONS",
 }
 
@@ -93,8 +95,29 @@ func TestEachGuardIsNeeded(t *testing.T) {
 	}
 }
 
-func TestFaultModelMustExcludeRollbacks(t *testing.T) {
-	require.Equal(t, "Leader Completeness", search(t, "cluster TERMS=1 ENTRIES=2 ROLLBACKS", small).property)
+// These are the limits of "A disk that went back" in raft/DESIGN.md.
+func TestUnnoticedRollbacksDoHarm(t *testing.T) {
+	for _, limit := range []struct{ name, faults, property string }{
+		{"late-witness", "ROLLBACKS=1 LATE_WITNESSES", "Leader Completeness"},
+		{"forgotten-vote", "ROLLBACKS=1 FORGOTTEN_VOTES", "Election Safety"},
+		{"forgotten-entry", "ROLLBACKS=1 FORGOTTEN_ENTRIES", "Leader Completeness"},
+		{"current-copy", "COPIES=1 CURRENT_COPIES", "Election Safety"},
+	} {
+		t.Run(limit.name, func(t *testing.T) {
+			r := search(t, "cluster TERMS=1 ENTRIES=2 "+limit.faults, tiny)
+			require.Equal(t, limit.property, r.property)
+			requireStored(t, "testdata/"+limit.name+".txt", r)
+		})
+	}
+}
+
+func requireStored(t *testing.T, file string, r result) {
+	if *update {
+		require.NoError(t, os.WriteFile(file, []byte(r.counterexample), 0o644))
+	}
+	stored, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, string(stored), r.counterexample, "renew the file with -update")
 }
 
 // concord.4 lacks both guards of a server that is catching up. The stored counterexample needs only one to be missing.
@@ -106,11 +129,7 @@ func TestModelFindsTheLossesOfConcord4(t *testing.T) {
 			if !tier.Search && !*update {
 				return
 			}
-			r = search(t, loss.run()+" WITHOUT="+loss.guard, shortest)
-			if *update {
-				require.NoError(t, os.WriteFile(loss.file(), []byte(r.counterexample), 0o644))
-			}
-			require.Equal(t, loss.stored(t), r.counterexample, "renew the file with -update")
+			requireStored(t, loss.file(), search(t, loss.run()+" WITHOUT="+loss.guard, shortest))
 		})
 	}
 }

@@ -20,7 +20,8 @@ import (
 // defaults are the settings of each model. The head of its file explains them.
 var defaults = map[string]string{
 	"cluster": "SERVERS=3 FOUNDERS=3 TERMS=2 ENTRIES=4 LOST_DISKS=0 REMOVALS=0 COMMANDS=0 SLOW_DISKS=0 SNAPSHOTS=0 " +
-		"SLOW_VOTES=0 STATELESS=0 COMMIT_FILE=0 FOUND_LOGS=0 LOST_TAILS=0 ROLLBACKS=0 WITHOUT=0 AND_WITHOUT=0",
+		"SLOW_VOTES=0 STATELESS=0 COMMIT_FILE=0 FOUND_LOGS=0 LOST_TAILS=0 ROLLBACKS=0 COPIES=0 WITNESSES=0 " +
+		"LATE_WITNESSES=0 FORGOTTEN_VOTES=0 FORGOTTEN_ENTRIES=0 CURRENT_COPIES=0 WITHOUT=0 AND_WITHOUT=0",
 	"leases": "SERVERS=3 TERMS=2 TRANSFERS=0 REMOVALS=0 SUSPENSIONS=0 RELOADS=0 WITHOUT=0 AND_WITHOUT=0",
 }
 
@@ -31,6 +32,7 @@ var (
 	small    = mode{"-O0", "-w22"}
 	large    = mode{"-O2 -DNOBOUNDCHECK", "-w25"}
 	shortest = mode{"-O1 -DREACH", "-w22 -i"}
+	tiny     = mode{"-O0 -DREACH", "-w22 -i"} // as shortest, where compiling takes longer than the search
 )
 
 // result is what a search has found. Both fields are empty if it has met all states, and none violates a property.
