@@ -55,6 +55,16 @@ var fullRuns = []string{
 	"cluster ENTRIES=3 REMOVALS COMMANDS SLOW_DISKS SNAPSHOTS LOST_TAILS",
 	"cluster ENTRIES=3 REMOVALS COMMANDS LOST_TAILS=ANY",
 	"cluster FOUNDERS=1 ENTRIES=5 REMOVALS LOST_TAILS=2",
+	"cluster LOST_DISKS=1 REMOVALS SLOW_DISKS SNAPSHOTS FOUND_LOGS WITNESSES",
+	"cluster ENTRIES=3 LOST_DISKS=1 REMOVALS COMMANDS SLOW_VOTES LOST_TAILS WITNESSES",
+	"cluster FOUNDERS=1 ENTRIES=5 LOST_DISKS=ANY REMOVALS WITNESSES",
+	"cluster REMOVALS ROLLBACKS=1",
+	"cluster TERMS=1 COMMANDS ROLLBACKS=1",
+	"cluster TERMS=1 ROLLBACKS=2",
+	"cluster TERMS=1 LOST_DISKS=1 ROLLBACKS=1",
+	"cluster ENTRIES=3 SLOW_VOTES ROLLBACKS=1",
+	"cluster TERMS=1 ENTRIES=3 SLOW_DISKS SNAPSHOTS ROLLBACKS=1",
+	"cluster COPIES=1",
 	"leases TERMS=3 TRANSFERS=2",
 	"leases TRANSFERS=1 SUSPENSIONS RELOADS",
 	"leases SERVERS=2 TERMS=3 TRANSFERS=2 REMOVALS SUSPENSIONS RELOADS",
@@ -95,14 +105,18 @@ func TestEachGuardIsNeeded(t *testing.T) {
 	}
 }
 
-// These are the limits of "A disk that went back" in raft/DESIGN.md.
+// These are the limits of "A disk that went back" in raft/DESIGN.md. The system tier searches only the first.
 func TestUnnoticedRollbacksDoHarm(t *testing.T) {
-	for _, limit := range []struct{ name, faults, property string }{
+	limits := []struct{ name, faults, property string }{
 		{"late-witness", "ROLLBACKS=1 LATE_WITNESSES", "Leader Completeness"},
 		{"forgotten-vote", "ROLLBACKS=1 FORGOTTEN_VOTES", "Election Safety"},
 		{"forgotten-entry", "ROLLBACKS=1 FORGOTTEN_ENTRIES", "Leader Completeness"},
 		{"current-copy", "COPIES=1 CURRENT_COPIES", "Election Safety"},
-	} {
+	}
+	if !tier.Search && !*update {
+		limits = limits[:1]
+	}
+	for _, limit := range limits {
 		t.Run(limit.name, func(t *testing.T) {
 			r := search(t, "cluster TERMS=1 ENTRIES=2 "+limit.faults, tiny)
 			require.Equal(t, limit.property, r.property)
