@@ -86,17 +86,13 @@ func (x *aimedClients) do(c *client, h *Host, op lin.Op, req *wire.Request, then
 	finish := func(resp *wire.Response) {
 		if !over {
 			over, op.Return = true, x.w.Now()
-			excused := x.w.excused(req, op.Call, resp)
-			if excused {
-				x.w.cover("a default read that may rest on a wrong lease")
-			}
-			c.finish(&op, resp, excused)
+			c.finish(&op, resp, false)
 			x.w.tracer.operation(h, &op)
 			x.free = append(x.free, c)
 			then()
 		}
 	}
-	giveUp := h.ask(req, finish)
+	giveUp := h.request(req, finish)
 	if req.Read != nil {
 		x.w.After(aimedPatience, "aimed", -1, func() {
 			giveUp()

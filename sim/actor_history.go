@@ -75,9 +75,8 @@ func (c *client) next() {
 	query := op.Kind.String() + " " + op.Key
 	least := c.w.checks.index.Asked(query)
 	c.w.tracer.operation(h, &op)
-	h.ask(req, func(resp *wire.Response) {
+	h.request(req, func(resp *wire.Response) {
 		op.Return = c.w.Now()
-		stale = stale || c.w.excused(req, op.Call, resp)
 		if resp.Code == wire.OK && resp.Answer != nil && !stale && !c.w.rebuiltSince(op.Call) {
 			c.w.checks.verify("query index", c.w.checks.index.Answered(query, resp.Answer.Index, least))
 		}

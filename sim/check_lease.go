@@ -5,9 +5,9 @@ import "fmt"
 // maxSafeDrift is the largest Faults.DriftPercent under which leases hold.
 const maxSafeDrift = 4
 
-// leasesEnded checks that no other voter of a server's cluster still serves reads under a lease from before a term.
-// Concord waits for that before an election. A variant may wait only before the first commit, which is when such reads
-// become stale.
+// leasesEnded checks that no other voter of a server's cluster still has a lease from before a term, under which it
+// takes its state for current. Concord waits for that before an election. A variant may wait only before the first
+// commit, which is when that state becomes old.
 func (c *checkers) leasesEnded(server *Host, does string, term uint64) error {
 	if c.w.Now() < c.clocksFaulty || c.w.Options.Faults.DriftPercent > maxSafeDrift {
 		return nil

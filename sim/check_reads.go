@@ -14,6 +14,7 @@ import (
 // The judge of a server also follows the default and consistent reads of its clients. A node may get a correct index
 // from Raft and still answer too early, or not ask Raft at all. So a read begins when its request reaches the host, and
 // is answered when the host reads its state. The host takes both from what goes in and out, and never asks the node.
+// No lease may confirm such a read.
 
 // maxJudgedReads bounds the open reads of a judge, which looks at each of them in each step. The oldest one gives way.
 const maxJudgedReads = 32
@@ -52,7 +53,6 @@ func (h *Host) beginRead(from node.Origin, read *wire.Read) {
 		h.endRead(0, 0, true)
 	}
 	r := readOf(from)
-	r.Lease = read.Consistency == wire.Default
 	h.reads = append(h.reads, r)
 	h.disk.judge.Judge.Judge(&raftspec.Step{Now: h.Now(), Began: &r}) // no rule refuses that
 }
@@ -75,11 +75,7 @@ func (h *Host) endRead(i int, index uint64, failed bool) {
 	r := &h.reads[i]
 	r.Index, r.Failed = index, failed
 	if v := h.disk.judge.Judge.Judge(&raftspec.Step{Now: h.Now(), Answered: h.reads[i : i+1]}); v != nil {
-		mode := "consistent"
-		if r.Lease {
-			mode = "default"
-		}
-		v.Detail = fmt.Sprintf("It answers a %s read of %s from its state at index %d. %s", mode, r.From, index, v.Detail)
+		v.Detail = fmt.Sprintf("It answers a read of %s from its state at index %d. %s", r.From, index, v.Detail)
 		h.w.misjudged(v)
 	}
 	h.reads = slices.Delete(h.reads, i, i+1)

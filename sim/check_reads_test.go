@@ -34,10 +34,10 @@ func TestJudgeRefusesUnconfirmedReads(t *testing.T) {
 	for rule, c := range map[string]struct {
 		leads bool
 		mode  wire.Consistency
-	}{"read-quorum": {true, wire.Consistent}, "read-is-confirmed": {false, wire.Default}} {
+	}{"read-quorum": {true, wire.Default}, "read-is-confirmed": {false, wire.Default}} {
 		w := formed(t)
 		h := w.hosts[slices.IndexFunc(w.hosts, func(h *Host) bool { return (h == w.leader()) == c.leads })]
-		h.view = node.ReadView{Until: never, Sole: true, Offset: h.Wall() - h.Now()}
+		h.view = node.ReadView{Until: never, Sole: true}
 		h.request(readKey(c.mode), func(*wire.Response) {})
 		w.RunUntil(w.Now() + second)
 		var v *spec.Violation

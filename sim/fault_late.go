@@ -21,7 +21,7 @@ var lateFaultKinds = []faultKind{
 // so leadership transfers, crashes and wipes are frequent. Odd seeds have five servers.
 //
 // A random delay seldom ends just when an old message can be mistaken for a new message. And while every lease is
-// right, a consistent read that wrongly relies on a lease does no harm. Four faults bring these moments about:
+// right, a read that wrongly relies on a lease does no harm. Four faults bring these moments about:
 //
 //   - hold keeps some of Raft's messages as they reach a server, or copies of these messages. Each message is delivered
 //     at once, or after the receiver's next change of term or role, campaign, restart or read.

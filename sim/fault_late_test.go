@@ -1,13 +1,10 @@
 package sim
 
 import (
-	"errors"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	lin "concord/linearizability"
 )
 
 // fiveServers is a short run without other faults than the given ones.
@@ -18,26 +15,35 @@ func fiveServers(faults ...Fault) Options {
 	return o
 }
 
-// A run under a wrong lease passes only because some default reads are excused. So a consistent read would be stale
-// too, if it relied on the lease.
-func TestWrongLeaseMakesDefaultReadsStale(t *testing.T) {
+// The faults leave a leader with a lease while its successor acknowledges writes, and no read is stale all the same.
+func TestReadsOutlastAWrongLease(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"vm-pause", "slow-clocks"} {
 		// Whether the successor is elected in time depends on the fault's draws, and so on its number.
-		stale := func(n int) bool { return hasStaleRead(t, Fault{At: 500 * ms, Kind: kind, N: n}) }
-		require.True(t, slices.ContainsFunc([]int{0, 1, 2, 3, 4, 5, 6, 7}, stale), kind)
+		misleads := func(n int) bool { return misleadsLeader(t, Fault{At: 500 * ms, Kind: kind, N: n}) }
+		require.True(t, slices.ContainsFunc([]int{0, 1, 2, 3, 4, 5, 6, 7}, misleads), kind)
 	}
 }
 
-// hasStaleRead tells whether a run with one fault is not linearizable once the excused reads are put back.
-func hasStaleRead(t *testing.T, f Fault) bool {
+// misleadsLeader tells whether a run with one fault has a running server with a lease, which lacks an applied entry of
+// a later term.
+func misleadsLeader(t *testing.T, f Fault) (misled bool) {
 	w := newWorld(fiveServers(f), nil)
+	var look func()
+	look = func() {
+		for _, h := range w.hosts[:w.Options.Servers] {
+			ahead := func(o *Host) bool {
+				return o.role.term > h.role.term && o.disk.machine.Index() > h.disk.machine.Index()
+			}
+			misled = misled || h.state == hostUp && h.Now() < h.view.Until &&
+				slices.ContainsFunc(w.hosts[:w.Options.Servers], ahead)
+		}
+		w.After(10*ms, "look", -1, look)
+	}
+	w.After(faultsBegin, "look", -1, look)
 	r := w.play()
 	require.NoError(t, r.Err(), f.label())
-	excused := slices.DeleteFunc(w.stale, func(op lin.Op) bool { return op.Client < firstAimed })
-	placed := func(value string) uint64 { return w.checks.placed[value] }
-	var violation *lin.Violation
-	return errors.As(lin.Witness(slices.Concat(w.history.Ops(), excused), placed), &violation)
+	return misled
 }
 
 // The seed that the first tier runs anyway delivers late messages of each sort.

@@ -5,11 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"concord/agent/wire"
 	"concord/internal/prng"
 	"concord/raft"
 	"concord/sim/virtual"
-	"concord/transport"
 )
 
 // The faults vm-pause and slow-clocks make a lease wrong. Both clocks of the leader stop or slow down together, so the
@@ -17,13 +15,10 @@ import (
 // the other servers elect a successor. Extra clients write at the successor. They read in both modes at the old leader,
 // at that follower and at the client agents (actor_aimed.go).
 //
-// Invariant: writes and consistent reads stay linearizable. Only the following is excused:
+// Invariant: all reads but stale ones stay linearizable, and a renewed session lasts. Only the following is excused:
 //
-//   - A default read, if the server that answered it was misled after the call. The old leader is misled from its
-//     successor's election until it steps down. A follower is misled whenever it gets a read index from the misled
-//     leader. The history checks such a read as a stale read. Other actors get an error in place of the response.
-//   - A session's renewal during which any server was misled, and an abandoned write that was under way during the
-//     fault.
+//   - An abandoned write that was under way during the fault.
+//   - The ages that stale reads report.
 //   - The old leader's lease of that term, in the checks "lease" and "commit during a lease".
 
 // pauseVM pauses the leader with its clocks, as a hypervisor does. Its links to the other servers return a little
@@ -123,8 +118,6 @@ type leaseFault struct {
 	// Its lease of wrongTerm may be too long until wrongUntil, which is never while the fault lasts.
 	wrongTerm  uint64
 	wrongUntil time.Duration
-	// misledAt is the last time at which a wrong lease, its own or its leader's, may have confirmed a read for it.
-	misledAt time.Duration
 }
 
 // leaseMayBeWrong tells whether the host still leads in a term in which its clocks were tampered with.
@@ -137,41 +130,6 @@ func (h *Host) discountWrongLease() {
 	if h.leaseMayBeWrong() {
 		h.w.checks.situations.Stop(h.observedAs())
 	}
-}
-
-// noteMisled precedes each input of a host, and each index that it gives a follower. A lease misleads only once there
-// is a successor.
-func (h *Host) noteMisled(whom *Host) {
-	if h.leaseMayBeWrong() && h.w.checks.newestTerm > h.role.term {
-		whom.lease.misledAt, h.w.misledAt = h.w.Now(), h.w.Now()
-	}
-}
-
-// sendsIndex sees each message of Raft that leaves the host.
-func (h *Host) sendsIndex(e *transport.Envelope) {
-	if h.leaseMayBeWrong() && wire.RaftType(e.Payload) == raft.MsgReadIndexReply {
-		if to := h.w.byAddr[string(e.To)]; to != nil {
-			h.noteMisled(to)
-		}
-	}
-}
-
-// noteDoubtful sees each response from the host's own state. It may pass other agents on its way to the client, so it
-// is known by its index.
-func (h *Host) noteDoubtful(resp *wire.Response) {
-	if h.lease.misledAt > 0 && resp.Consistency == wire.Default {
-		h.w.doubtful[resp.Applied] = max(h.w.doubtful[resp.Applied], h.lease.misledAt)
-	}
-}
-
-// excused tells whether the response to a request may rest on a wrong lease. For a default read, the server that
-// answered it must have been misled since the call.
-func (w *simulation) excused(req *wire.Request, call time.Duration, resp *wire.Response) bool {
-	if w.misledAt == 0 || w.misledAt < call {
-		return false
-	}
-	_, renewal := req.Procedure.(*wire.RenewSession)
-	return renewal || req.Read != nil && req.Read.Consistency == wire.Default && w.doubtful[resp.Applied] >= call
 }
 
 // clocksWrongSince tells whether both clocks of a server have been wrong at any time since the given one.

@@ -432,7 +432,6 @@ func (h *Host) handle(f func()) {
 	h.w.tracer.begin(h, "background work")
 	defer h.w.tracer.end(h)
 	defer h.recoverPanic()
-	h.noteMisled(h)
 	f()
 }
 

@@ -16,7 +16,6 @@ func (h *Host) Send(e transport.Envelope) {
 			see(e.Payload)
 		}
 		h.w.checks.sending(h, e.Payload)
-		h.sendsIndex(&e)
 	}
 	if h.loop != nil {
 		h.loop.sent += len(e.Payload)

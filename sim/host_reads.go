@@ -71,7 +71,6 @@ func (h *Host) prepareRead(t *node.ReadTask) (finish func()) {
 		if t.Internal == 0 {
 			h.answers(h.disk.machine.Index(), least)
 			h.answerRead(t.To, h.disk.machine.Index())
-			h.noteDoubtful(t.Response)
 			h.w.checkAge(h, t.Response, stamped)
 		}
 		switch {

@@ -7,23 +7,12 @@ import (
 	"concord/agent/wire"
 )
 
-// request is ask for a caller that relies on leases. It does not get a response that may rest on a wrong one.
+// request makes a request as a local caller does. The caller may give up.
 func (h *Host) request(req *wire.Request, done func(*wire.Response)) (giveUp func()) {
-	call := h.w.Now()
-	return h.ask(req, func(resp *wire.Response) {
-		if h.w.excused(req, call, resp) {
-			resp = &wire.Response{Code: wire.Unknown, Err: "the lease may have been wrong"}
-		}
-		done(resp)
-	})
-}
-
-// ask makes a request as a local caller does. The caller may give up.
-func (h *Host) ask(req *wire.Request, done func(*wire.Response)) (giveUp func()) {
 	return h.askAfter(0, req, done)
 }
 
-// askAfter is ask for a caller that has used up a part of its timeouts.
+// askAfter is request for a caller that has used up a part of its timeouts.
 func (h *Host) askAfter(waited time.Duration, req *wire.Request, done func(*wire.Response)) (giveUp func()) {
 	h.token++
 	token, epoch := h.token, h.epoch
@@ -40,7 +29,7 @@ func (h *Host) askAfter(waited time.Duration, req *wire.Request, done func(*wire
 	}
 	h.beginRead(node.Origin{Token: token}, req.Read)
 	if req.Read != nil && req.Datacenter == "" && h.server &&
-		h.view.Allows(req.Read, h.Now(), h.Wall(), h.disk.machine.Index()) && !h.view.MayRelay(req, h.Now()) {
+		h.view.Allows(req.Read, h.disk.machine.Index()) && !h.view.MayRelay(req, h.Now()) {
 		h.quick(token, req)
 		return giveUp
 	}
@@ -63,10 +52,9 @@ func (h *Host) quick(token uint64, req *wire.Request) {
 	h.w.checkAge(h, t.Response, h.w.Now())
 	h.later(h.rng.Duration(0, ms), "quick", func() {
 		h.input(func() {
-			if h.view.Allows(req.Read, h.Now(), h.Wall(), index) {
+			if h.view.Allows(req.Read, index) {
 				h.answers(index, h.mustHaveReplayed())
 				h.answerRead(node.Origin{Token: token}, index)
-				h.noteDoubtful(t.Response)
 				h.Reply(token, t.Response)
 			} else {
 				h.w.cover("read without the node repeated")
@@ -82,7 +70,6 @@ func (h *Host) Tell(told []node.Told) {
 		h.charge(readCost)
 		h.answerRead(t.To, h.w.past.entry(t.Response.Applied))
 		h.w.checkAge(h, t.Response, h.w.Now())
-		h.noteDoubtful(t.Response)
 		if t.To.Token != 0 {
 			h.Reply(t.To.Token, t.Response)
 		} else {

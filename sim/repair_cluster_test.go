@@ -175,7 +175,7 @@ func (c *repairCluster) perform(h *Host, op lin.Op, req *wire.Request, done func
 	c.open++
 	c.client.count++
 	op.Client, op.Call, op.Node = c.client.count, c.Now(), h.name
-	h.ask(req, func(resp *wire.Response) {
+	h.request(req, func(resp *wire.Response) {
 		c.open--
 		op.Return = c.Now()
 		c.client.finish(&op, resp, false)

@@ -139,7 +139,7 @@ func newWorld(o Options, log func(string, ...any)) *World {
 	t := &simulation{Timeline: virtual.NewTimeline(), run: o, variant: o.Variant(), byAddr: map[string]*Host{}}
 	t.suite, t.common = o.mainSuite(), o.commonChecks()
 	t.Log, t.refusals = log, map[refusal]func() bool{}
-	t.stats.Coverage, t.doubtful = map[string]int{}, map[uint64]time.Duration{}
+	t.stats.Coverage = map[string]int{}
 	t.wanSituations.Tally = &t.stats.Situations
 	w := newDatacenter(t, o, "dc1", prng.New(o.Seed))
 	if o.Remote.Servers > 0 {

@@ -105,7 +105,7 @@ func (x *healthTrial) write() {
 			continue
 		}
 		want++
-		h.ask(asOperator(command(&catalog.KVWrite{Op: catalog.KVSet, Key: h.name})), func(resp *wire.Response) {
+		h.request(asOperator(command(&catalog.KVWrite{Op: catalog.KVSet, Key: h.name})), func(resp *wire.Response) {
 			if resp.Code == wire.OK {
 				w.stats.Writes++
 			}

@@ -81,7 +81,7 @@ func (x *procedureCaller) next() {
 	peer := &wire.PeerRequest{Name: name}
 	p := pick[wire.Procedure](x.rng, &wire.ConfigureAuthority{Config: &catalog.AuthorityConfig{Provider: name}},
 		&wire.MakePeeringToken{Peer: peer}, &wire.EstablishPeering{Peer: peer}, &wire.ChangeAllKeys{Sealed: []byte(name)})
-	h.ask(procedure(p), func(resp *wire.Response) {
+	h.request(procedure(p), func(resp *wire.Response) {
 		switch call.ended = w.Now(); resp.Code {
 		case wire.OK:
 			w.cover(fmt.Sprintf("procedure %T", p))

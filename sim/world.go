@@ -75,11 +75,6 @@ type simulation struct {
 	stats      Stats
 
 	wanSituations swimwatch.Watch
-
-	// misledAt is the last time at which a wrong lease may have confirmed a read. doubtful has the same for the servers
-	// that have answered default reads, by the index of the answer.
-	misledAt time.Duration
-	doubtful map[uint64]time.Duration
 }
 
 // Stats counts what happened.

@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
-	"concord/agent/node/clock"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/gossip"
@@ -526,24 +525,20 @@ func TestWhatAViewAllows(t *testing.T) {
 	for name, c := range map[string]struct {
 		view    *ReadView
 		read    wire.Read
-		now     time.Duration
-		drift   time.Duration
 		applied uint64
 		want    bool
 	}{
-		"no view":                     {nil, wire.Read{}, 50, 0, 7, false},
-		"under the lease":             {&leads, wire.Read{}, 99, 0, 7, true},
-		"after the lease":             {&leads, wire.Read{}, 100, 0, 7, false},
-		"not applied yet":             {&leads, wire.Read{}, 50, 0, 6, false},
-		"the machine slept":           {&leads, wire.Read{}, 50, clock.Slack, 7, false},
-		"the clock was set back":      {&leads, wire.Read{}, 50, -clock.Slack, 7, false},
-		"it blocks":                   {&leads, wire.Read{MinIndex: 1}, 50, 0, 7, false},
-		"consistent":                  {&leads, wire.Read{Consistency: wire.Consistent}, 50, 0, 7, false},
-		"consistent, the only server": {&alone, wire.Read{Consistency: wire.Consistent}, 50, 0, 7, true},
-		"stale":                       {&leads, wire.Read{Consistency: wire.Stale}, 500, 0, 1, true},
-		"stale, just started":         {&fresh, wire.Read{Consistency: wire.Stale}, 50, 0, 7, false},
+		"no view":                     {nil, wire.Read{}, 7, false},
+		"under the lease":             {&leads, wire.Read{}, 7, false},
+		"the only server":             {&alone, wire.Read{}, 7, true},
+		"not applied yet":             {&alone, wire.Read{}, 6, false},
+		"it blocks":                   {&alone, wire.Read{MinIndex: 1}, 7, false},
+		"consistent":                  {&leads, wire.Read{Consistency: wire.Consistent}, 7, false},
+		"consistent, the only server": {&alone, wire.Read{Consistency: wire.Consistent}, 7, true},
+		"stale":                       {&leads, wire.Read{Consistency: wire.Stale}, 1, true},
+		"stale, just started":         {&fresh, wire.Read{Consistency: wire.Stale}, 7, false},
 	} {
-		require.Equal(t, c.want, c.view.Allows(&c.read, c.now, c.now+c.drift, c.applied), name)
+		require.Equal(t, c.want, c.view.Allows(&c.read, c.applied), name)
 	}
 }
 

@@ -234,8 +234,8 @@ func (c Config) Validate() error {
 
 // RaftTiming is the timing of Raft for Consul's performance.raft_multiplier: 1 is the fastest, for good networks, 5 the
 // default, 10 the slowest. Heartbeats stay frequent, because they cost next to nothing. A leader whose process is gone
-// is replaced when its lease has ended. So the lease is short: one that ends too early costs a read one round of
-// heartbeats.
+// is replaced when its lease has ended. So the lease is short: one that ends too early only raises the age that stale
+// reads report.
 func RaftTiming(multiplier int) raft.Config {
 	m := time.Duration(multiplier)
 	return raft.Config{ElectionTimeout: 600 * time.Millisecond * m, LeaseTimeout: 200 * time.Millisecond * m,

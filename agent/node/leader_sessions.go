@@ -6,20 +6,32 @@ import (
 	"concord/catalog/acl"
 )
 
-// renewSession answers with the session, or none. It reads the catalog as the leader: no other server has led before,
-// and the next one will give the session its full time. So a renewal needs no entry in the log.
+// renewSession answers with the session, or none. A quorum confirms the leader first. The next leader is then elected
+// after the request arrived, and gives the session its full time. So a renewal needs no entry in the log.
 func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 	if p.ID == "" {
 		l.n.calls.Respond(c, refused("Missing session"))
 		return
 	}
-	if index, leased := l.raft.LeaseRead(l.n.now); leased && index <= l.applied {
-		if x := l.led.Sessions.Cached(p.ID); x != nil { // most renewals need no read
-			l.renew(c, &catalog.Answer{Value: []*catalog.Session{x}})
-			return
-		}
+	if l.led.Sessions.Cached(p.ID) == nil {
+		l.renewFromState(c, p.ID)
+		return
 	}
-	l.readFor(c, &catalog.SessionsQuery{ID: p.ID}, func(l leadership, a *catalog.Answer) { l.renew(c, a) })
+	l.reads.readIndex(c, func(c *call) { l.goOn(c, func(l leadership) { l.renewFromCache(c, p.ID) }) })
+}
+
+// renewFromCache spares most renewals a read. The session may have changed while the quorum was asked.
+func (l leadership) renewFromCache(c *call, id string) {
+	if x := l.led.Sessions.Cached(id); x != nil {
+		l.renew(c, &catalog.Answer{Value: []*catalog.Session{x}})
+		return
+	}
+	l.renewFromState(c, id)
+}
+
+// renewFromState makes a default read, which a quorum confirms.
+func (l leadership) renewFromState(c *call, id string) {
+	l.readFor(c, &catalog.SessionsQuery{ID: id}, func(l leadership, a *catalog.Answer) { l.renew(c, a) })
 }
 
 // renew restarts the timeout of the session in an answer, but only if the client has the permission. Otherwise a holder

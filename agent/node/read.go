@@ -43,21 +43,16 @@ func (rs *reads) serve(c *call) {
 		s.n.calls.Respond(c, forward.NoLeader()) // the state has not caught up
 		return
 	}
-	if r.Consistency != wire.Consistent {
-		if index, ok := s.raft.LeaseRead(s.n.now); ok {
-			rs.from(c, index)
-			return
-		}
-	}
-	rs.readIndex(c)
+	rs.readIndex(c, rs.run)
 }
 
-// readIndex serves a call without a lease of this server.
-func (rs *reads) readIndex(c *call) {
+// readIndex goes on with a call when a quorum has confirmed the leader, and the state has all that was committed before
+// now. The leader's lease would not do, because it holds only if no clock has stopped.
+func (rs *reads) readIndex(c *call, then func(*call)) {
 	s := rs.s
-	p := rs.park(c, rs.giveUpAt(c, s.n.cfg.Raft.ElectionTimeout))
+	p := rs.park(c, rs.giveUpAt(c, s.n.cfg.Raft.ElectionTimeout), then)
 	p.ticket = rs.confirm.add(p)
-	s.raft.ReadIndex(s.n.now, p.ticket, c.Req.Read.Consistency == wire.Default)
+	s.raft.ReadIndex(s.n.now, p.ticket)
 }
 
 func (rs *reads) onReadState(r raft.ReadState) {
@@ -68,22 +63,18 @@ func (rs *reads) onReadState(r raft.ReadState) {
 	if c := rs.unpark(p); r.Err != nil {
 		rs.s.n.calls.Retry(c)
 	} else {
-		rs.from(c, r.Index)
+		rs.from(c, r.Index, rs.giveUpAt(c, rs.s.n.cfg.Raft.HeartbeatInterval), p.then)
 	}
 }
 
-// from answers the call once an index is applied, unless that takes too long.
-func (rs *reads) from(c *call, index uint64) {
-	rs.fromUntil(c, index, rs.giveUpAt(c, rs.s.n.cfg.Raft.HeartbeatInterval))
-}
-
-func (rs *reads) fromUntil(c *call, index uint64, until time.Duration) {
+// from goes on with a call once an index is applied, unless that takes too long.
+func (rs *reads) from(c *call, index uint64, until time.Duration, then func(*call)) {
 	if index > rs.s.applied {
-		p := rs.park(c, until)
+		p := rs.park(c, until, then)
 		p.index, rs.applying = index, append(rs.applying, p)
 		return
 	}
-	rs.run(c)
+	then(c)
 }
 
 // release runs the reads that waited for an index that has now been applied.
@@ -96,7 +87,7 @@ func (rs *reads) release() {
 		case p.index > rs.s.applied:
 			rs.applying = append(rs.applying, p)
 		default:
-			rs.run(rs.unpark(p))
+			p.then(rs.unpark(p))
 		}
 	}
 }

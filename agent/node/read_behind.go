@@ -19,6 +19,7 @@ type parkedRead struct {
 	ticket uint64 // of its ReadIndex; 0: it has its index
 	index  uint64
 	timer  *tick.Item[*parkedRead]
+	then   func(*call) // when the index is applied
 }
 
 // maxLag is by how many heartbeat intervals a follower's state may trail the leader's last message. A healthy one
@@ -55,8 +56,8 @@ func (rs *reads) giveUpAt(c *call, patience time.Duration) time.Duration {
 	return c.Deadline
 }
 
-func (rs *reads) park(c *call, until time.Duration) *parkedRead {
-	p := &parkedRead{call: c}
+func (rs *reads) park(c *call, until time.Duration, then func(*call)) *parkedRead {
+	p := &parkedRead{call: c, then: then}
 	p.timer = rs.timers.Add(until, p)
 	if c.Origin.Token != 0 {
 		rs.tokens[c.Origin.Token] = p

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/agent/node/clock"
 	"concord/agent/node/forward"
 	"concord/agent/wire"
 	"concord/catalog"
@@ -29,7 +28,7 @@ func TestAgeOfAStaleAnswer(t *testing.T) {
 	n.OnRequest(1, &wire.Request{Read: read})
 	require.Equal(t, forward.UnknownAge, w.reads[0].Response.LastContact)
 	view := ReadView{Replayed: true}
-	require.True(t, view.Allows(read, w.now, w.now, 0))
+	require.True(t, view.Allows(read, 0))
 	require.Equal(t, forward.UnknownAge, view.Response(read, w.now).LastContact)
 	view.Fresh = 400 * time.Millisecond
 	require.Equal(t, 600*time.Millisecond, view.Response(read, w.now).LastContact)
@@ -48,21 +47,19 @@ func TestWhenAViewIsPublished(t *testing.T) {
 		change    func(*ReadView)
 		published bool
 	}{
-		"nothing":           {func(*ReadView) {}, false},
-		"replayed":          {func(v *ReadView) { v.Replayed = !v.Replayed }, true},
-		"role":              {func(v *ReadView) { v.Leads = false }, true},
-		"commit index":      {func(v *ReadView) { v.Committed-- }, true},
-		"leader":            {func(v *ReadView) { v.Leader = "" }, true},
-		"only voter":        {func(v *ReadView) { v.Sole = true }, true},
-		"no lease":          {func(v *ReadView) { v.Until = 0 }, true},
-		"a shorter lease":   {func(v *ReadView) { v.Until++ }, true},
-		"a longer lease":    {func(v *ReadView) { v.Until -= viewGrain }, true},
-		"hardly longer":     {func(v *ReadView) { v.Until -= viewGrain - 1 }, false},
-		"contact":           {func(v *ReadView) { v.Fresh -= viewGrain }, true},
-		"contact just now":  {func(v *ReadView) { v.Fresh -= viewGrain - 1 }, false},
-		"clocks":            {func(v *ReadView) { v.Offset -= clock.Slack / 4 }, true},
-		"clocks, backwards": {func(v *ReadView) { v.Offset += clock.Slack / 4 }, true},
-		"clocks, a little":  {func(v *ReadView) { v.Offset -= clock.Slack/4 - 1 }, false},
+		"nothing":          {func(*ReadView) {}, false},
+		"replayed":         {func(v *ReadView) { v.Replayed = !v.Replayed }, true},
+		"role":             {func(v *ReadView) { v.Leads = false }, true},
+		"keeps up":         {func(v *ReadView) { v.KeepsUp = false }, true},
+		"commit index":     {func(v *ReadView) { v.Committed-- }, true},
+		"leader":           {func(v *ReadView) { v.Leader = "" }, true},
+		"only voter":       {func(v *ReadView) { v.Sole = true }, true},
+		"no lease":         {func(v *ReadView) { v.Until = 0 }, true},
+		"a shorter lease":  {func(v *ReadView) { v.Until++ }, true},
+		"a longer lease":   {func(v *ReadView) { v.Until -= viewGrain }, true},
+		"hardly longer":    {func(v *ReadView) { v.Until -= viewGrain - 1 }, false},
+		"contact":          {func(v *ReadView) { v.Fresh -= viewGrain }, true},
+		"contact just now": {func(v *ReadView) { v.Fresh -= viewGrain - 1 }, false},
 	} {
 		before := now
 		c.change(&before)

@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"concord/agent/node/clock"
 	"concord/agent/node/forward"
 	"concord/agent/wire"
 )
@@ -11,16 +10,13 @@ import (
 // ReadView lets a driver answer reads on a server without asking the node. The node has one thread, but many can read
 // the state machine.
 //
-// It is safe because a leader acknowledges a write only after its own state machine has it. While no other server can
-// have acknowledged anything, a client may expect exactly the contents of this state machine. The driver reads first.
-// Then it calls Allows with the newest view and the time after the read, so that the read lies within the lease.
+// That serves stale reads, and all reads of a sole voter, which is a quorum by itself. The driver reads first. Then it
+// calls Allows with the newest view, so that no other server can have led during the read.
 type ReadView struct {
-	// Until is when the leader's lease ends, on the node's clock; 0: it has none.
+	// Until is when the leader's lease ends, on the node's clock; 0: it has none. It serves only for the age of the state.
 	Until time.Duration
-	// Sole tells that this is the only voter, so that no other server can lead.
+	// Sole tells that this server leads as the only voter, so that no other server can lead.
 	Sole bool
-	// Offset is how far the wall clock is ahead of the node's. If it changed, the machine may have been suspended.
-	Offset time.Duration
 	// Committed is the index that the state machine must have applied before the read. Others may have it already, and
 	// may have shown it to their clients.
 	Committed uint64
@@ -29,6 +25,8 @@ type ReadView struct {
 	Leads  bool
 	Leader string
 	Fresh  time.Duration
+	// KeepsUp tells that this server serves default and consistent reads from its own state, and does not forward them.
+	KeepsUp bool
 	// Replayed tells that the state machine has everything that it had before this server's last start, or all
 	// that a lone survivor can have.
 	Replayed bool
@@ -40,19 +38,15 @@ type ReadView struct {
 	HasStandIn, FoundNoStandIn bool
 }
 
-// Allows tells whether a read may be answered. It was done before the given times of the two clocks, on a state machine
-// that had applied everything up to an index.
-func (v *ReadView) Allows(r *wire.Read, now, wall time.Duration, applied uint64) bool {
+// Allows tells whether a read may be answered from a state machine that had applied everything up to an index.
+func (v *ReadView) Allows(r *wire.Read, applied uint64) bool {
 	switch {
 	case v == nil || r.MinIndex > 0:
 		return false
 	case r.Consistency == wire.Stale:
 		return v.Replayed
-	case r.Consistency == wire.Consistent && !v.Sole:
-		return false
 	}
-	moved := wall - now - v.Offset
-	return now < v.Until && applied >= v.Committed && moved < clock.Slack && moved > -clock.Slack
+	return v.Sole && applied >= v.Committed
 }
 
 // Response begins the answer to a read that is allowed.
@@ -80,22 +74,21 @@ func (v *ReadView) MayRelay(req *wire.Request, now time.Duration) bool {
 	return (v.HasStandIn || !v.FoundNoStandIn && v.Age(now) >= forward.HoldAge) && forward.MayMove(req)
 }
 
-// publishView tells the driver what has changed for readers. When this server gives up its lease, it calls this before
-// it sends the messages that say so.
+// publishView tells the driver what has changed for readers. When this server stops being the sole voter, it calls
+// this before it sends the messages that say so.
 func (s *server) publishView() {
-	v := ReadView{Replayed: s.stateCounts(), Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
+	v := ReadView{Replayed: s.stateCounts(), Leads: s.leads(), Leader: string(s.leaderAddr())}
 	v.Replayed = v.Replayed && !s.repair.AvoidsState()
 	v.Until, v.Sole, v.Committed = s.raft.Lease(s.n.now)
-	v.Fresh, v.Incomplete = s.fresh(), s.isIncomplete()
+	v.Fresh, v.Incomplete, v.KeepsUp = s.fresh(), s.isIncomplete(), s.keepsUp()
 	v.Applying = v.Until != 0 && v.Fresh != s.n.now
 	v.HasStandIn, v.FoundNoStandIn = s.n.calls.StandIn() != "", s.n.calls.FoundNoStandIn()
 	old := &s.view
-	moved := v.Offset - old.Offset
-	// An extension of the lease can wait a little, and the clocks are read one after the other.
+	// An extension of the lease can wait a little.
 	same := v.Replayed == old.Replayed && v.Leads == old.Leads && v.Committed == old.Committed && v.Leader == old.Leader && v.Sole == old.Sole && (v.Until == 0) == (old.Until == 0) &&
-		v.Until-old.Until < viewGrain && v.Until >= old.Until && (v.Fresh-old.Fresh).Abs() < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
+		v.Until-old.Until < viewGrain && v.Until >= old.Until && (v.Fresh-old.Fresh).Abs() < viewGrain
 	same = same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn
-	same = same && v.Incomplete == old.Incomplete
+	same = same && v.Incomplete == old.Incomplete && v.KeepsUp == old.KeepsUp
 	if same {
 		return
 	}

@@ -54,7 +54,7 @@ type waiter struct {
 	timer *tick.Item[*waiter]
 	round bool // it waited before the present evaluation began, so that may answer it
 	late  bool // its time is over: the next evaluation answers it, whatever the index
-	// confirmed: leadership was confirmed for it just now, so its first evaluation needs no lease.
+	// confirmed: leadership was confirmed for it just now, so its first evaluation needs no further round.
 	confirmed bool
 }
 
@@ -187,16 +187,16 @@ type answerBatch struct {
 	responses map[wire.Consistency]*wire.Response
 	told      []Told
 	read      *ReadTask // see Told
-	hasLease  bool
 }
 
-// add answers a waiter, if this server may still speak for the cluster. Without a lease it asks a quorum first.
+// add answers a waiter. A quorum has confirmed the leader since the read arrived, so each later state is linearizable.
+// But that may be minutes ago, so the leader asks again before it says that nothing has changed.
 func (t *answerBatch) add(wt *waiter) {
 	c, s := wt.call, t.w.s
 	t.w.drop(wt)
 	level := c.Req.Read.Consistency
-	if level != wire.Stale && !wt.confirmed && !t.leased() {
-		s.reads.readIndex(c)
+	if level != wire.Stale && !wt.confirmed && t.g.answer.Index <= c.Req.Read.MinIndex {
+		s.reads.readIndex(c, s.reads.run)
 		return
 	}
 	resp, known := t.responses[level]
@@ -216,14 +216,6 @@ func (t *answerBatch) add(wt *waiter) {
 		t.read = &ReadTask{Query: t.g.query, Copy: t.g.copy, Client: t.g.client}
 	}
 	t.told = append(t.told, Told{c.Origin, resp, t.read, c.Deadline})
-}
-
-// leased asks for the lease once for all waiters.
-func (t *answerBatch) leased() bool {
-	if !t.hasLease {
-		_, t.hasLease = t.w.s.raft.LeaseRead(t.w.s.n.now)
-	}
-	return t.hasLease
 }
 
 // response is the answer for a call and all like it. If no topic was touched, it is also the answer of the present

@@ -88,7 +88,7 @@ func (k *tokenLookups) find(c *call, client *catalog.Client) {
 		}
 		known := &call{Req: &wire.Request{Trusted: true, Read: read}, Deadline: n.now + duty.LookupTimeout,
 			Done: func(resp *wire.Response) { k.release(token, resp) }}
-		k.s.reads.fromUntil(known, k.s.raftIndex(resp.Applied), known.Deadline)
+		k.s.reads.from(known, k.s.raftIndex(resp.Applied), known.Deadline, k.s.reads.run)
 	})
 }
 

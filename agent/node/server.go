@@ -239,12 +239,14 @@ func (s *server) serves(req *wire.Request) bool {
 		!(s.repair.PrefersLeader() && s.hasLeader() && forward.MayMove(req)) {
 		return true
 	}
-	if r := req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) &&
-		s.leader != "" && !s.reads.behind() && !s.contact.cutOff() {
+	if r := req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) && s.keepsUp() {
 		return true // its index comes from the leader, its answer from here
 	}
 	return s.leads() || req.Procedure != nil && procedureOf(req).at != atLeader
 }
+
+// keepsUp tells whether this server gets a read index from the leader and applies it soon.
+func (s *server) keepsUp() bool { return s.leader != "" && !s.reads.behind() && !s.contact.cutOff() }
 
 func (s *server) serve(c *call) {
 	if err := s.n.notItsOwn(c); err != nil {

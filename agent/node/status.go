@@ -97,7 +97,7 @@ type Load struct {
 	Waiting, Groups int
 	// Campaigns counts the elections in which this server was a candidate since its start.
 	Campaigns uint64
-	// Lease tells whether this server may answer reads by itself at the moment.
+	// Lease tells whether this server holds the leader lease, so that its stale reads have the age 0.
 	Lease bool
 	// Repaired counts the replicated records that this server corrected by comparing them with the primary's.
 	Repaired uint64

@@ -12,9 +12,9 @@ import (
 type Consistency uint8
 
 const (
-	// Default is answered by the leader under its lease.
+	// Default is answered after a round of the leader with a quorum (ReadIndex).
 	Default Consistency = iota
-	// Consistent is answered by the leader after a round with a quorum (ReadIndex).
+	// Consistent is answered in the same way. Consul's API tells the two apart.
 	Consistent
 	// Stale is answered by any server.
 	Stale

@@ -95,7 +95,8 @@ var published = []Mutant{
 		New: "return start + n.cfg.LeaseTimeout, false"},
 	{Name: "consistent-by-lease", What: "a leader answers consistent reads by its lease",
 		Source: "Consul issue 54, https://github.com/hashicorp/consul/issues/54, before Consul had that mode",
-		File:   "agent/node/read.go", Old: "	if r.Consistency != wire.Consistent {\n", New: "	{\n"},
+		File:   "agent/node/read.go", Old: "	rs.readIndex(c, rs.run)\n",
+		New: readByLease("wire.Consistent")},
 
 	{Name: "accuser-confirms", What: "the author of a suspicion counts as a confirmation of it", Liveness: true,
 		Source: "memberlist commit 59781de9, before its release, " +

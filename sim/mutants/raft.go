@@ -43,6 +43,16 @@ var replication = []Mutant{
 		Old: "r.Match = min(last, n.log.stable)", New: "r.Match = last"},
 }
 
+// readByLease is the code of a leader that serves the reads of one consistency mode by its lease.
+func readByLease(mode string) string {
+	return `	if index, ok := s.raft.LeaseRead(s.n.now); ok && r.Consistency == ` + mode + ` {
+		rs.from(c, index, c.Deadline, rs.run)
+		return
+	}
+	rs.readIndex(c, rs.run)
+`
+}
+
 var reads = []Mutant{
 	{Name: "read-index-alone", What: "a leader does not ask whether it still is one", File: "raft/read.go",
 		Preset: "late", // it takes reads at a leader that has a successor
@@ -75,7 +85,19 @@ var reads = []Mutant{
 	{Name: "view-not-taken-back", What: "readers still use the view of a leader that has stepped down", File: "agent/node/read_view.go",
 		Old: "	if same {\n", New: "	if same || v.Until == 0 && old.Until != 0 {\n"},
 	{Name: "read-before-others-writes", What: "readers do not wait for entries that followers may already have shown", File: "agent/node/read_view.go",
-		Old: "applied >= v.Committed && ", New: ""},
+		Old: " && applied >= v.Committed", New: ""},
+	{Name: "default-by-lease", What: "a leader answers default reads by its lease", File: "agent/node/read.go",
+		Old: "	rs.readIndex(c, rs.run)\n", New: readByLease("wire.Default")},
+	{Name: "follower-reads-by-lease", What: "the leader's lease confirms the reads of a follower", File: "agent/node/read.go",
+		Old: "ReadIndex(s.n.now, p.ticket)", New: "ReadIndex(s.n.now, p.ticket, true)"},
+	{Name: "view-allows-by-lease", What: "a leader with a lease lets readers bypass the node", File: "agent/node/read_view.go",
+		Old: "return v.Sole && ", New: "return v.Until != 0 && "},
+	{Name: "renewal-by-lease", What: "a leader renews a session by its lease", File: "agent/node/leader_sessions.go",
+		Old: "	l.reads.readIndex(c, ", New: "	if l.n.Load().Lease {\n		l.renewFromCache(c, p.ID)\n		return\n	}\n	l.reads.readIndex(c, ",
+		Missed: "a simulated pause is shorter than a session's grace; TestALeaseConfirmsNothing in agent/node finds it"},
+	{Name: "wait-ends-unconfirmed", What: "a leader says that nothing has changed, and asks no quorum", File: "agent/node/read_watch.go",
+		Old: "level != wire.Stale && !wt.confirmed", New: "false && !wt.confirmed",
+		Missed: "the response is still linearizable; TestALeaseConfirmsNothing in agent/node finds it"},
 	{Name: "read-ahead-of-apply", What: "a read does not wait until its index is applied", File: "agent/node/read.go",
 		Old: "if index > rs.s.applied {", New: "if index > rs.s.applied+1000000 {"},
 	{Name: "default-is-stale", What: "any server answers default reads", File: "agent/node/server.go",
@@ -87,7 +109,7 @@ var reads = []Mutant{
 			"		} else if f.snap != nil {\n			n.retrySnapshot(f)\n"},
 	{Name: "behind-follower-reads", What: "a follower that is behind keeps reads until it has caught up",
 		Preset: "liveness", File: "agent/node/server.go", Old: " && !s.reads.behind()", New: " && !s.diskIsSlow()"},
-	{Name: "watch-needs-lease", What: "a blocking read is answered only under the lease",
+	{Name: "watch-needs-lease", What: "a blocking read whose wait is over asks for one round after the other",
 		Preset: "liveness", File: "agent/node/read_watch.go", Old: "confirmed: true, ", New: ""},
 	{Name: "one-raft-lane", What: "heartbeats and read indexes wait in one connection behind entries",
 		Preset: "liveness", File: "agent/node/lanes.go", Old: "if m.Urgent() {", New: "if false {",

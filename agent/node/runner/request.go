@@ -103,8 +103,11 @@ func (r *Runner) quick(req *wire.Request, meter *cputime.Meter) *wire.Response {
 		return nil
 	}
 	index := r.opts.Disk.Machine.Index()
+	if !view.Allows(req.Read, index) {
+		return nil
+	}
 	now, wall := r.clocks()
-	if !view.Allows(req.Read, now, wall, index) || view.MayRelay(req, now) {
+	if view.MayRelay(req, now) {
 		return nil
 	}
 	t := node.ReadTask{Query: req.Read.Query, Client: r.node.Client(req), Time: wall,
@@ -113,8 +116,8 @@ func (r *Runner) quick(req *wire.Request, meter *cputime.Meter) *wire.Response {
 		t.Response.Trace = []wire.Span{{Node: r.node.Config().Name, Stage: "agree"}}
 	}
 	meter.Run(func() { r.read(&t) })
-	// Check after the read: the lease must still have held then, and must not have been given up meanwhile.
-	if now, wall := r.clocks(); r.inbox.isClosed() || !r.view.Load().Allows(req.Read, now, wall, index) {
+	// Check after the read: another voter may have been added meanwhile.
+	if r.inbox.isClosed() || !r.view.Load().Allows(req.Read, index) {
 		return nil
 	}
 	if r.node.TokenMayCome(req, t.Response) {

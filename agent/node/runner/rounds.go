@@ -11,7 +11,7 @@ import (
 	"concord/internal/sys/cputime"
 )
 
-// rounds lets the consistent reads at a leader share one request to the loop (DESIGN.md). A round takes no more
+// rounds lets the linearizable reads at a server share one request to the loop (DESIGN.md). A round takes no more
 // reads once its request is made. So the quorum that confirms it is asked after each of them arrived.
 type rounds struct {
 	// ask makes the request of a round.
@@ -62,14 +62,14 @@ func (r *Runner) askQuorum() result {
 	return r.await(context.Background(), &wire.Request{Read: read, Trusted: true})
 }
 
-// confirmed answers a consistent read at the leader after a shared round; nil: it needs a request of its own.
+// confirmed answers a default or consistent read after a shared round; nil: it needs a request of its own.
 func (r *Runner) confirmed(ctx context.Context, req *wire.Request, meter *cputime.Meter) *wire.Response {
-	if req.Read == nil || req.Read.Consistency != wire.Consistent || req.Read.MinIndex > 0 || req.Datacenter != "" ||
-		req.Trace || req.Timeout > 0 {
+	if req.Read == nil || req.Read.Consistency == wire.Stale || req.Read.MinIndex > 0 || req.Datacenter != "" ||
+		req.At != "" || req.Trace || req.Timeout > 0 {
 		return nil
 	}
-	_, page := req.Read.Query.(*catalog.SnapshotQuery) // a former leader may serve a round, but no page
-	if view := r.view.Load(); page || view == nil || !view.Leads {
+	_, page := req.Read.Query.(*catalog.SnapshotQuery) // a follower may serve a round, but no page
+	if view := r.view.Load(); page || view == nil || !view.KeepsUp {
 		return nil
 	}
 	round := r.rounds.join()
@@ -82,9 +82,10 @@ func (r *Runner) confirmed(ctx context.Context, req *wire.Request, meter *cputim
 		if resp.Code == wire.NoLeader || resp.Code == wire.Failed {
 			return resp // this read has waited as long
 		}
-		return nil // another server leads now, and has answered the round
+		return nil // the round was forwarded, so it says nothing about this server's state
 	}
 	t, resp := *round.result.read, *round.result.read.Response
+	resp.Consistency = req.Read.Consistency
 	t.Query, t.Client, t.Response = req.Read.Query, r.node.Client(req), &resp
 	if meter.Run(func() { r.read(&t) }); r.node.TokenMayCome(req, &resp) {
 		return nil

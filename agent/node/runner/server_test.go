@@ -332,7 +332,7 @@ func TestEvents(t *testing.T) {
 	require.ErrorIs(t, r.Settled(t.Context()), ErrStopped)
 }
 
-// A leader answers simple reads without its loop, as long as its lease holds.
+// A sole voter answers simple reads without its loop.
 func TestQuickReads(t *testing.T) {
 	t.Parallel()
 	r, _ := server(t, memory(t), Options{})

@@ -35,12 +35,12 @@ func TestReadsAtAFarFollower(t *testing.T) {
 	})
 }
 
-// Consistent reads that overlap at the leader each wait for a round trip that began after them, and each is authorized
-// by its own token. Without a quorum none is answered, although the lease still holds and the key is cached.
-func TestOverlappingConsistentReads(t *testing.T) {
+// Default and consistent reads that overlap at the leader each wait for a round trip that began after them, and each
+// is authorized by its own token. Without a quorum none is answered, although the lease holds and the key is cached.
+func TestOverlappingReads(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		const delay, read = 20 * time.Millisecond, "GET /v1/kv/k?raw&consistent"
+		const delay, read = 20 * time.Millisecond, "GET /v1/kv/k?raw"
 		c := w.Cluster(Spec{Servers: 3, ACL: true})
 		leader, followers := c.Leader(), c.Followers()
 		leader.Put("/v1/kv/k", "v")
@@ -53,7 +53,7 @@ func TestOverlappingConsistentReads(t *testing.T) {
 		for i := range got {
 			wg.Go(func() {
 				time.Sleep(time.Duration(i/2) * time.Millisecond)
-				got[i] = leader.as([]string{RootToken, powerless}[i%2], read, "")
+				got[i] = leader.as([]string{RootToken, powerless}[i%2], read+[]string{"&consistent", ""}[i/2%2], "")
 			})
 		}
 		wg.Wait()
@@ -64,11 +64,32 @@ func TestOverlappingConsistentReads(t *testing.T) {
 		}
 		require.Equal(w, "v", got[0].Body)
 		require.Equal(w, "consistent", got[0].Header.Get("X-Consul-Effective-Consistency"))
+		require.Equal(w, "leader", got[2].Header.Get("X-Consul-Effective-Consistency"))
 
 		for _, f := range followers {
 			w.Net.Cut(leader.Host, f.Host)
 		}
-		require.Equal(w, "v", leader.Get("/v1/kv/k?raw"))
 		require.Equal(w, http.StatusInternalServerError, leader.as(RootToken, read, "").Status)
+	})
+}
+
+// Reads that share a round at a follower each see the write that was acknowledged before they began.
+func TestOverlappingReadsAtAFollower(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3})
+		leader, follower := c.Leader(), c.Followers()[0]
+		w.Net.Add(memnet.Rule{From: leader.Host, To: follower.Host, Delay: 20 * time.Millisecond})
+		var wg sync.WaitGroup
+		for i := range 60 {
+			key := fmt.Sprint("/v1/kv/", i)
+			wg.Go(func() {
+				time.Sleep(time.Duration(i) * time.Millisecond)
+				if put, got := leader.Try("PUT", key, "v"), follower.Try("GET", key+"?raw", ""); got.Body != "v" {
+					w.Errorf("%s: the write got %d, and the read %d %q", key, put.Status, got.Status, got.Body)
+				}
+			})
+		}
+		wg.Wait()
 	})
 }

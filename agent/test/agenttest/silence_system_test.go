@@ -4,7 +4,6 @@ package agenttest
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -58,8 +57,7 @@ func TestWritesFailPromptlyIfNoServerResponds(t *testing.T) {
 							"session/destroy/" + session + "?"} {
 							all.Go(func() {
 								r := writer.Do(time.Minute, "PUT", "/v1/"+path+"dc=dc1", "")
-								leased := at == "leader" && round == 0 && strings.Contains(path, "renew") // it needs no other server
-								if r.Status != 500 && !leased || r.Took > hold+100*time.Millisecond {
+								if r.Status != 500 || r.Took > hold+100*time.Millisecond {
 									w.Errorf("%s in round %d: %d %s after %s", path, round, r.Status, r.Body, r.Took)
 								}
 							})
