@@ -64,6 +64,7 @@ var faultKinds = []faultKind{
 	{"namesake", 4 * second, 12 * second, (*nemesis).namesake},
 	{"slow-reader", 2 * second, 8 * second, (*nemesis).slowReader},
 	{"silent-reader", 4 * second, 12 * second, (*nemesis).silentReader},
+	{"pause-clocks", 4 * second, 12 * second, (*nemesis).pauseWithClocks},
 }
 
 // start begins the faults.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -44,6 +45,25 @@ func misleadsLeader(t *testing.T, f Fault) (misled bool) {
 	r := w.play()
 	require.NoError(t, r.Err(), f.label())
 	return misled
+}
+
+// A host of any role loses the time of its pause, and its wall clock is corrected later.
+func TestAnyHostPausesWithItsClocks(t *testing.T) {
+	t.Parallel()
+	paused := map[string]bool{}
+	for n := 0; len(paused) < 3; n++ {
+		require.Less(t, n, 30, paused)
+		o := fiveServers(Fault{At: 500 * ms, Kind: "pause-clocks", N: n})
+		o.Servers, o.Agents = 3, 2
+		w := newWorld(o, nil)
+		w.After(faultsBegin+540*ms, "look", -1, func() {
+			h := w.hosts[slices.IndexFunc(w.hosts, func(h *Host) bool { return h.state == hostPaused })]
+			paused[fmt.Sprint(h.server, h.role.role)] = true
+			require.Zero(t, h.clock.Rate())
+			require.Zero(t, h.wall.Rate())
+		})
+		require.NoError(t, new(w.play()).Err())
+	}
 }
 
 // The seed that the first tier runs anyway delivers late messages of each sort.

@@ -28,8 +28,27 @@ func (n *nemesis) pauseVM(r *prng.Rand) string {
 	if h == nil {
 		return ""
 	}
-	timing, epoch := h.node.Config().Raft, h.epoch
+	timing := h.node.Config().Raft
 	pause := r.Duration(2*timing.ElectionTimeout, 4*timing.ElectionTimeout)
+	n.pauseFor(r, h, pause)
+	return n.mislead(r, h, 0, pause, pause+r.Duration(0, 2*timing.LeaseTimeout))
+}
+
+// pauseWithClocks does that to any host, without a partition or extra clients.
+func (n *nemesis) pauseWithClocks(r *prng.Rand) string {
+	h := n.victim(r)
+	if h.state != hostUp || h.lease.wrongUntil == never {
+		return ""
+	}
+	pause := r.Duration(50*ms, 3*second)
+	n.pauseFor(r, h, pause)
+	n.lasts(r, pause, pause+2*second, h.slowBothClocks(0, "both clocks stand still"))
+	return h.name
+}
+
+// pauseFor pauses a host whose clocks the caller stops. They go on with the host.
+func (n *nemesis) pauseFor(r *prng.Rand, h *Host, pause time.Duration) {
+	epoch := h.epoch
 	h.pause()
 	h.beginSpan("paused", "paused with its clocks")
 	n.lasts(r, pause, pause, func() {
@@ -38,7 +57,6 @@ func (n *nemesis) pauseVM(r *prng.Rand) string {
 			h.resume()
 		}
 	})
-	return n.mislead(r, h, 0, pause, pause+r.Duration(0, 2*timing.LeaseTimeout))
 }
 
 // slowClocks makes the leader's clocks so slow that its lease outlasts an election.
@@ -72,19 +90,16 @@ func (w *World) electsWithout(leader *Host, also ...*Host) bool {
 }
 
 // mislead sets the rate of a leader's clocks, and cuts it off from the other servers, except for one that they can
-// spare. Clients read on its side from readsBegin on. In the end its wall clock is corrected, as NTP would do.
+// spare. Clients read on its side from readsBegin on.
 func (n *nemesis) mislead(r *prng.Rand, h *Host, rate int64, readsBegin, lasts time.Duration) string {
-	w, epoch, timing := n.w, h.epoch, h.node.Config().Raft
+	w, timing := n.w, h.node.Config().Raft
 	servers, side := w.hosts[:w.Options.Servers], []*Host{h}
 	if o := n.anyServer(r); o != h && w.electsWithout(h, o) {
 		side = append(side, o)
 	}
 	others := slices.DeleteFunc(slices.Clone(servers), func(o *Host) bool { return slices.Contains(side, o) })
 	text := fmt.Sprintf("both clocks of %s at %d per mille", h.name, rate)
-	h.setClocks(rate, rate)
-	h.beginSpan("clock", text)
-	h.lease.wrongTerm, h.lease.wrongUntil = h.role.term, never
-	h.discountWrongLease()
+	correct := h.slowBothClocks(rate, text)
 	n.cutAll(r, lasts, lasts, fmt.Sprintf("%d of the servers with leader %s", len(side), h.name),
 		n.between(func(a, b int) bool {
 			return max(a, b) < len(servers) && slices.Contains(side, servers[a]) != slices.Contains(side, servers[b])
@@ -94,7 +109,20 @@ func (n *nemesis) mislead(r *prng.Rand, h *Host, rate int64, readsBegin, lasts t
 	w.After(readsBegin, "aimed", -1, aimed.read)
 	n.lasts(r, lasts, lasts, func() {
 		aimed.over = true
-		h.lease.wrongUntil = w.Now() + timing.LeaseTimeout
+		correct()
+	})
+	return text
+}
+
+// slowBothClocks sets the rate of a host's clocks. correct ends that, and sets the wall clock, as NTP would do.
+func (h *Host) slowBothClocks(rate int64, text string) (correct func()) {
+	epoch, lease := h.epoch, h.node.Config().Raft.LeaseTimeout
+	h.setClocks(rate, rate)
+	h.beginSpan("clock", text)
+	h.lease.wrongTerm, h.lease.wrongUntil = h.role.term, never
+	h.discountWrongLease()
+	return func() {
+		h.lease.wrongUntil = h.w.Now() + lease
 		if h.epoch == epoch {
 			h.setClocks(h.drift, 1000)
 			h.endSpan("clock")
@@ -103,8 +131,7 @@ func (n *nemesis) mislead(r *prng.Rand, h *Host, rate int64, readsBegin, lasts t
 			}
 		}
 		h.wall = virtual.NewClock()
-	})
-	return text
+	}
 }
 
 // setClocks changes the rates of the monotonic clock and of the wall clock.
