@@ -47,7 +47,7 @@ func (n *nemesis) stopBeforeResponses(r *prng.Rand) string {
 		return ""
 	}
 	write := func(done func(*wire.Response)) {
-		h.ask(commandBy(managementSecret, &catalog.KVWrite{Op: catalog.KVSet, Key: "stopped"}), done)
+		h.request(commandBy(managementSecret, &catalog.KVWrite{Op: catalog.KVSet, Key: "stopped"}), done)
 	}
 	write(func(*wire.Response) { // the host now knows its server's clock, so the next write is not refused
 		if n.over || !w.mayStop(h) {
