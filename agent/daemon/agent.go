@@ -110,7 +110,6 @@ type Agent struct {
 	failed    atomic.Bool   // the process has to end because of a failure
 	reopens   atomic.Bool   // it ends to take its log back
 	leaving   atomic.Bool
-	bound     atomic.Bool              // a client agent knows its cluster
 	live      atomic.Pointer[Reloaded] // for the reloadable settings that no part keeps itself
 	reloading chan struct{}            // is held during a reload
 	closers   []func() error           // in the order of opening
@@ -372,13 +371,7 @@ func (a *Agent) do(ctx context.Context, req *wire.Request) *wire.Response {
 	if refused != nil {
 		return refused
 	}
-	if req.Command != nil {
-		a.learnCluster(ctx)
-	}
 	resp := a.hideDeparture(ctx, req, a.runner.Do(ctx, req))
-	if resp.Code == wire.OK && req.Procedure == nil { // the cluster may have formed only while the request waited
-		a.learnCluster(ctx)
-	}
 	requests.Add(1)
 	if resp.Code == wire.NoLeader || resp.Code == wire.Failed {
 		failures.Add(1)

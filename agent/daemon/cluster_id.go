@@ -59,46 +59,6 @@ func (a *Agent) forgetIfNew() error {
 	return nil
 }
 
-// learnCluster gets the cluster's ID for a client agent that has joined before the cluster formed. Until gossip brings
-// it, the agent's requests name no cluster, and any other one that gets the address of a server would accept them.
-func (a *Agent) learnCluster(ctx context.Context) {
-	if a.cfg.Node.Server || a.bound.Load() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, identity.AskTimeout)
-	defer cancel()
-	result := make(chan bool, 1)
-	if a.runner.Call(ctx, func(n *node.Node) { n.AskForCluster(func(known bool) { result <- known }) }) != nil {
-		return
-	}
-	select {
-	case known := <-result:
-		if known {
-			a.awaitHolder(ctx)
-			a.bound.Store(true)
-		}
-	case <-ctx.Done():
-	}
-}
-
-// awaitHolder waits until gossip shows a server with the cluster's data. If the servers were lost before, the agent
-// would have no names by which to recognize their replacements.
-func (a *Agent) awaitHolder(ctx context.Context) {
-	for {
-		var with, without []string
-		changed := a.MembersChanged()
-		err := a.runner.Call(ctx, func(n *node.Node) { with, without = n.Holders() })
-		if err != nil || len(with) > 0 || len(without) == 0 {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // joiner starts joins in one of the node's pools.
 type joiner func(n *node.Node, seeds []netip.AddrPort, done func(swim.JoinResult)) error
 

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"concord/agent/node/clusterid"
 	"concord/agent/node/forward"
 	"concord/agent/wire"
 	"concord/swim"
@@ -126,7 +127,8 @@ func (n *Node) onPeerRequest(e *transport.Envelope) {
 	if req.Read != nil && n.server != nil && !n.forOtherDatacenter(&req) {
 		n.server.started.checkCopy(n.now, req.Read)
 	}
-	from := Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client, Remote: e.Sender.Remote}
+	from := Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client, Remote: e.Sender.Remote,
+		AsksCluster: req.Cluster == "" && !asksWhoOnly(&req)}
 	if n.cfg.Meter != nil {
 		from.Meter = n.cfg.Meter(&req)
 	}
@@ -139,6 +141,7 @@ func (n *Node) onPeerResponse(e *transport.Envelope) {
 		n.failUndecodable(e, err)
 		return
 	}
+	n.identity.onServed(clusterid.ID(resp.Cluster))
 	n.calls.OnResponse(e.From, &resp)
 }
 
@@ -181,7 +184,7 @@ func unsentIDs(payloads [][]byte) map[uint64]bool {
 // ResponseEnvelope is the response to a request from another node.
 func ResponseEnvelope(o Origin, resp *wire.Response) transport.Envelope {
 	r := *resp
-	r.ID = o.ID
+	r.ID, r.Cluster = o.ID, o.Cluster
 	payload := wire.AppendResponse([]byte{rpcResponse}, &r)
 	if o.Meter != nil {
 		o.Meter.Responded(resp, len(payload))

@@ -50,6 +50,7 @@ func (h callHost) Reply(to Origin, resp *wire.Response) {
 		h.n.env.Reply(to.Token, h.n.lists.Complete(h.n.now, to.Token, resp))
 		return
 	}
+	h.n.identity.nameCluster(&to)
 	if respond := h.n.cfg.Respond; respond != nil {
 		respond(to, resp)
 		return
@@ -137,5 +138,10 @@ func (h callHost) CanServe(req *wire.Request) bool {
 	return h.n.server.serves(req) && !(counts && req.At != "" && p.Server != h.n.cfg.ID)
 }
 
-func (h callHost) Serve(c *call)       { h.n.server.serve(c) }
+// Serve names the cluster already, because the response to a read does not pass through Reply.
+func (h callHost) Serve(c *call) {
+	h.n.identity.nameCluster(&c.Origin)
+	h.n.server.serve(c)
+}
+
 func (h callHost) Replay(c *call) bool { return h.n.server.takesRepeated(c) }

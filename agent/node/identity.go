@@ -195,9 +195,7 @@ func (f *affiliation) Leaderless() time.Duration {
 	}
 }
 
-func (f *affiliation) Ask(s identity.Server) { f.ask(s, func() {}) }
-
-func (f *affiliation) ask(s identity.Server, done func()) {
+func (f *affiliation) Ask(s identity.Server) {
 	f.n.askAt(s.Addr, &wire.WhoAreYou{}, identity.AskTimeout, func(resp *wire.Response) {
 		before, r := f.Cluster, resp.Reply
 		if resp.Code == wire.OK && r != nil && len(r.Servers) == 1 && r.Servers[0].ID == s.ID &&
@@ -207,7 +205,6 @@ func (f *affiliation) ask(s identity.Server, done func()) {
 		if f.Cluster != before {
 			f.n.gossipChanged(f.n.lan)
 		}
-		done()
 	})
 }
 
@@ -272,29 +269,6 @@ func (f *affiliation) Stop(why error, successor identity.Server) {
 
 // Cluster is the ID of this agent's cluster; empty: it has none yet.
 func (n *Node) Cluster() clusterid.ID { return n.identity.Cluster }
-
-// AskForCluster makes a client agent ask its servers for their cluster, unless its requests name one already. It calls
-// done once, with whether they do then.
-func (n *Node) AskForCluster(done func(known bool)) {
-	n.begin()
-	known := func() bool { return cmp.Or(n.Cluster(), n.roster.cluster) != "" }
-	servers := n.servers() // a server that has failed in gossip may still serve requests
-	if known() || len(servers) == 0 || n.calls.Len() >= n.cfg.MaxRequests {
-		done(known())
-		return
-	}
-	left := len(servers)
-	for _, s := range servers {
-		n.identity.ask(s.Server, func() {
-			if left--; left == 0 || left > 0 && known() {
-				if left = 0; known() {
-					n.lan.Contact(n.now, s.Gossip) // for the tags that say which servers have the data
-				}
-				done(known())
-			}
-		})
-	}
-}
 
 // OtherServers lists the servers of other clusters with this datacenter's name that this agent has refused lately.
 func (n *Node) OtherServers() []identity.Other { return n.identity.Others(n.now) }

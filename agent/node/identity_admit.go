@@ -186,12 +186,32 @@ func (f *affiliation) clusterFor(req *wire.Request) string {
 	return cmp.Or(string(f.Cluster), req.Cluster, string(f.Heard), string(f.n.roster.cluster))
 }
 
+// nameCluster makes a response name this server's cluster, if the request has named none.
+func (f *affiliation) nameCluster(to *Origin) {
+	if to.AsksCluster {
+		to.Cluster = string(cmp.Or(f.Cluster, f.Heard, f.n.roster.cluster))
+	}
+}
+
+// onServed takes the cluster that a response names, before the caller gets the response. Until gossip brings the ID,
+// the next request would name no cluster either, and any other one that gets the server's address would accept it.
+func (f *affiliation) onServed(id clusterid.ID) {
+	if f.OnServed(id) {
+		f.n.gossipChanged(f.n.lan)
+	}
+}
+
+// asksWhoOnly tells whether a request asks for nothing but the receiver's identity, which any cluster may do.
+func asksWhoOnly(req *wire.Request) bool {
+	_, asksWho := req.Procedure.(*wire.WhoAreYou)
+	return asksWho && !standsForReads(req)
+}
+
 // refusesRequest answers a request for another cluster, so that its sender tries the next server. That includes the
 // cluster that this one was recovered from, which may still work.
 func (f *affiliation) refusesRequest(o Origin, req *wire.Request) bool {
 	own, meant := f.Cluster, clusterid.ID(req.Cluster)
-	_, asksWho := req.Procedure.(*wire.WhoAreYou)
-	if meant == "" || meant == own || asksWho && !standsForReads(req) ||
+	if meant == "" || meant == own || asksWhoOnly(req) ||
 		own.Matches(meant) && (f.Pool == "" || f.Pool.Root() == meant.Root()) {
 		return false
 	}

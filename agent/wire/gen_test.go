@@ -150,6 +150,7 @@ var genResponse = rapid.Custom(func(t *rapid.T) Response {
 		s.Took, s.Final, s.Parked, s.Nonce = genSeconds(t), draw(t, genBool), draw(t, genText), []byte{1}
 		s.Reason, s.Date, s.Position = Reason(draw(t, rapid.Byte())), genSeconds(t), draw(t, genPosition)
 	}
+	s.Cluster = draw(t, genText)
 	return s
 })
 

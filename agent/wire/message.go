@@ -241,6 +241,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if s.Position != (Position{}) {
 		fields = 20
 	}
+	if s.Cluster != "" {
+		fields = 21
+	}
 	p := msgpack.AppendArray(append(slices.Grow(dst, size), Version), fields)
 	p = msgpack.AppendUint(p, s.ID)
 	p = msgpack.AppendUint(p, uint64(s.Code))
@@ -272,6 +275,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if fields > 19 {
 		p = appendPosition(p, s.Position)
 	}
+	if fields > 20 {
+		p = msgpack.AppendString(p, s.Cluster)
+	}
 	return p
 }
 
@@ -290,6 +296,7 @@ func DecodeResponse(p []byte) (Response, error) {
 	s.Reason = Reason(codec.Added(r, &more, (*reader).Small))
 	s.Date = time.Duration(codec.Added(r, &more, (*reader).Int))
 	s.Position = codec.Added(r, &more, readPosition)
+	s.Cluster = codec.Added(r, &more, (*reader).Str)
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return Response{}, err

@@ -206,6 +206,8 @@ type Response struct {
 	Parked string
 	// Nonce is the Key.Nonce of the request that was applied, if the response comes from its receipt.
 	Nonce []byte
+	// Cluster is the sender's cluster, if the request named none.
+	Cluster string
 	// From is the address of the server that sent the response; empty: it comes from this node. It is not sent.
 	From string
 }

@@ -187,6 +187,10 @@ func wholeResponse(s Response) []byte {
 			p[3]++
 			p = appendPosition(p, Position{})
 		}
+		if p[3] < 21 {
+			p[3]++
+			p = append(p, msgpack.CodeStr)
+		}
 		return p
 	}
 	if p[1]&15 < 12 {
@@ -197,8 +201,9 @@ func wholeResponse(s Response) []byte {
 		p[1]++
 		p = msgpack.AppendInt(p, 0)
 	}
-	p = append(msgpack.AppendArray([]byte{Version}, 20), p[2:]...)
-	return appendPosition(append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0, 0), Position{})
+	p = append(msgpack.AppendArray([]byte{Version}, 21), p[2:]...)
+	p = appendPosition(append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0, 0), Position{})
+	return append(p, msgpack.CodeStr)
 }
 
 // wholeCommand writes the last field of a command even if it is empty.

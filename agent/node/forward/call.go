@@ -20,6 +20,9 @@ type Origin struct {
 	Meter          Meter // nil: nobody counts the request
 	// Waited is how long the client of a caller on this machine has waited before this call.
 	Waited time.Duration
+	// AsksCluster tells that the request has named no cluster. Its response then names Cluster.
+	AsksCluster bool
+	Cluster     string
 }
 
 // Meter counts the response to another node's request, with its encoded size. Any goroutine may call it.

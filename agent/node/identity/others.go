@@ -87,6 +87,17 @@ func (a *Agent) OnResponse(now time.Duration, s Server, id clusterid.ID, hasLead
 	}
 }
 
+// OnServed takes the cluster of a server that has served a request which named none. It tells whether this is a client
+// agent that has thereby learned its cluster.
+func (a *Agent) OnServed(id clusterid.ID) bool {
+	if a.Server || a.Cluster != "" || !id.Named() || len(id) >= clusterid.MaxLength ||
+		a.Pool != "" && a.Pool.Root() != id.Root() {
+		return false
+	}
+	a.SetCluster(id)
+	return true
+}
+
 // Refuses tells whether the server with an ID was of another cluster lately.
 func (a *Agent) Refuses(now time.Duration, id string) bool {
 	return slices.ContainsFunc(a.Others(now), func(o Other) bool { return o.ID == id })

@@ -14,7 +14,6 @@ import (
 	"concord/agent/node"
 	"concord/agent/node/identity"
 	"concord/agent/test/memnet"
-	"concord/internal/test/known"
 )
 
 const otherSecret = "0e6f3a90-51c7-4d28-8b44-7a19c2d5e3f6"
@@ -177,14 +176,6 @@ func TestClientThatLosesItsClusterAsItForms(t *testing.T) {
 		f := newForming(w)
 		f.join()
 		f.formDuringWrite(memnet.Rule{From: f.client.Host})
-		got := f.replace()
-		known.Bug(w, "new-client-changes-cluster", "misdirected", func(t require.TestingT) { require.Empty(t, got) })
-	})
-	Run(t, func(w *World) { // the remedy
-		f := newForming(w)
-		f.form()
-		f.join()
-		f.drop(memnet.Rule{From: f.client.Host})
 		require.Empty(w, f.replace())
 	})
 }
