@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -42,7 +43,7 @@ func (h *Host) judge(c *node.Config) {
 // checkSafety checks figure 3 after each step, also in the clusters that recoveries leave. The invariants of the same
 // names compare the contents of entries too, but they know only one log, and look at a leader's only at its election.
 func (h *Host) checkSafety(o *raft.Observation) {
-	if v := h.w.checks.safety.Observe(h.observedAs(), o); v != nil {
+	if v := cmp.Or(h.disk.safety, &h.w.checks.safety).Observe(h.observedAs(), o); v != nil {
 		h.w.fail(strings.ToLower(v.Property.Name), "%s", h.w.withNames(v.Detail))
 	}
 }

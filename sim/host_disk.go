@@ -12,6 +12,7 @@ import (
 	"concord/raft"
 	"concord/raft/rafttest"
 	"concord/sim/trace"
+	"concord/sim/trace/safety/running"
 	"concord/store/raftlog"
 	"concord/transport"
 )
@@ -24,6 +25,8 @@ type disk struct {
 	files map[string][]byte
 
 	volume *volume // nil: the disk has no size
+	// safety checks the servers that have started without their volumes, whose logs are new; nil: the world's checker.
+	safety *running.Checker
 
 	log     *raftlog.Log
 	machine *machine.Machine

@@ -26,6 +26,7 @@ import (
 //   - recover: some servers are lost, the remaining servers are recovered as with peers.json, and the lost servers
 //     return. If the lost servers elect a leader again, an operator stops them.
 //   - replace-quorum: empty servers replace a quorum, and must not bootstrap.
+//   - no-volumes: all servers run on empty disks for a while. No client agent may read or write there.
 //
 // Checks: "cluster" and "fencing", and in the end each agent must write to its own cluster. A recovery forks the log.
 // From then on, only these checks and figure 3 of Raft (trace/safety), which follows each fork, apply to that cluster.
@@ -54,6 +55,7 @@ type twoClusters struct {
 	moved   map[*Host]bool        // has had another address
 	settled map[*Host]bool        // has written to its cluster, and so knows it
 	split   map[*World]bool       // was recovered twice, apart
+	bare    map[*World]bool       // its servers run without their volumes
 	emptied map[*Host]bool        // has returned without data, and so joins the cluster that it meets first
 	expect  map[*Host]int         // the bootstrap_expect of a replacement, from its first start in the pool on
 	former  []clusterid.ID        // of the clusters that were recovered
@@ -71,6 +73,10 @@ func clusters(seed uint64) Options {
 		if kr := r.Fork(k.name); kr.Chance(3, 4) {
 			o.Faults.Every[k.name] = kr.Duration(k.lo, k.hi)
 		}
+	}
+	// It needs a whole cluster, so it comes early, and then keeps out the other faults for most of the run.
+	if !r.Fork("volumes").Chance(1, 3) {
+		delete(o.Faults.Every, "no-volumes")
 	}
 	for _, kind := range []string{"crash", "partition"} {
 		if every := r.Duration(5*second, 15*second); r.Chance(1, 2) {
@@ -90,7 +96,7 @@ func addNeighbour(w *World) {
 	c := w.clusters()
 	*c = twoClusters{simulation: w.simulation, first: map[*Host]string{}, moved: map[*Host]bool{},
 		settled: map[*Host]bool{}, split: map[*World]bool{}, emptied: map[*Host]bool{}, expect: map[*Host]int{},
-		revived: map[clusterid.ID]bool{}}
+		revived: map[clusterid.ID]bool{}, bare: map[*World]bool{}}
 	for _, h := range c.all() {
 		c.first[h] = h.gossip
 	}
@@ -139,6 +145,7 @@ func (c *twoClusters) work() {
 		}
 		c.noteSide(h)
 		c.write(h, keyOf(h.w))
+		c.checkRefusal(h)
 		c.seek(h)
 		c.checkAgent(h)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"concord/agent/node/identity"
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/raft"
 	"concord/sim/trace/safety"
@@ -29,6 +30,25 @@ func (c *twoClusters) checkAgent(h *Host) {
 	c.checkPool(h, h.node.Members())
 	if _, term := h.node.Role(); h.stale != nil && term > h.stale.term+safety.RecoveryLeap {
 		c.fail("fencing", "%s was replaced, and has the term %d of its successor, which it can depose", h.name, term)
+	}
+}
+
+// checkRefusal checks that a client agent serves nothing from servers that run without their volumes.
+func (c *twoClusters) checkRefusal(h *Host) {
+	if h.server || !c.bare[h.w] {
+		return
+	}
+	read := &wire.Read{Query: &catalog.KVGetQuery{Key: keyOf(h.w)}, Consistency: wire.Stale}
+	write := wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "bare"})
+	for _, req := range []*wire.Request{{Read: read}, {Command: write}} {
+		h.request(req, func(resp *wire.Response) {
+			if resp.Code == wire.OK && c.bare[h.w] {
+				c.fail("cluster", "%s is served by servers that run without their volumes", h.name)
+			}
+		})
+	}
+	if h.node.IsClusterGone() {
+		h.w.cover("a client agent refuses empty servers")
 	}
 }
 

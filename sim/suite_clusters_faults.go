@@ -9,6 +9,7 @@ import (
 	"concord/agent/node/recovery"
 	"concord/internal/prng"
 	"concord/raft"
+	"concord/sim/trace/safety/running"
 	"concord/swim"
 	"concord/transport"
 )
@@ -20,13 +21,15 @@ var clusterFaultKinds = []faultKind{
 	{"outage", 15 * second, 30 * second, (*nemesis).outage},
 	{"recover", 8 * second, 16 * second, (*nemesis).recoverCluster},
 	{"replace-quorum", 15 * second, 30 * second, (*nemesis).replaceQuorum},
+	{"no-volumes", 2 * second, 5 * second, (*nemesis).startWithoutVolumes},
 }
 
 // pair draws an agent of each cluster that runs, and knows its cluster.
 func (n *nemesis) pair(r *prng.Rand) (a, b *Host, ok bool) {
 	c := n.w.clusters()
 	a, b = n.any(r), n.w.other().nemesis.any(r)
-	return a, b, a.state == hostUp && b.state == hostUp && c.settled[a] && c.settled[b]
+	return a, b, a.state == hostUp && b.state == hostUp && c.settled[a] && c.settled[b] &&
+		!c.bare[a.w] && !c.bare[b.w]
 }
 
 // reuseAddress restarts an agent of each cluster at the other's address.
@@ -85,6 +88,9 @@ func (n *nemesis) outage(r *prng.Rand) string {
 // voters are the servers of the present cluster, if all of them run and vote. The lost servers of a recovery may be
 // a second quorum, against the assumption of one founding, so the checks have to know the side of each server.
 func (n *nemesis) voters() (all []*Host) {
+	if n.w.clusters().bare[n.w] {
+		return nil
+	}
 	for _, h := range n.w.hosts[:n.w.Options.Servers] {
 		if h.state == hostUp {
 			n.w.clusters().noteSide(h)
@@ -178,6 +184,42 @@ func (n *nemesis) replaceQuorum(r *prng.Rand) string {
 		})
 	}
 	return fmt.Sprintf("%d of %d servers", len(lost), len(all))
+}
+
+// startWithoutVolumes restarts all servers with empty disks, under their names and at their addresses. In half of the
+// cases they meet no client agent until they have formed a cluster. Later they get their disks back.
+func (n *nemesis) startWithoutVolumes(r *prng.Rand) string {
+	c, servers := n.w.clusters(), n.voters()
+	// Assumption: the right first contact. An agent without a cluster takes the one that it finds.
+	unbound := func(h *Host) bool { return c.moved[h] || !c.settled[h] }
+	if len(servers) < n.w.Options.Servers || c.split[n.w] || slices.ContainsFunc(n.w.hosts, unbound) {
+		return ""
+	}
+	n.w.checks.forked, c.bare[n.w] = true, true
+	var volumes []*disk
+	safety := &running.Checker{}
+	for _, h := range servers {
+		delete(c.emptied, h)
+		h.crash("lost its volume")
+		volumes, h.disk = append(volumes, h.disk), newDisk(h)
+		h.disk.safety = safety
+		n.lasts(r, 50*ms, 2*second, h.restart)
+	}
+	if r.Chance(1, 2) {
+		n.cutAll(r, 6*second, 8*second, "the empty servers are apart",
+			n.between(func(a, b int) bool { return n.w.hosts[a].server != n.w.hosts[b].server }))
+	}
+	n.lasts(r, 20*second, 40*second, func() {
+		c.bare[n.w] = false
+		for i, h := range servers {
+			h.crash("gets its volume")
+			h.disk = volumes[i]
+		}
+		for _, h := range servers {
+			h.restart()
+		}
+	})
+	return "all servers"
 }
 
 // recoverWith gives a stopped server another configuration.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"concord/agent/node/clusterid"
 	"concord/catalog"
 	"concord/internal/sys/durable"
 	"concord/internal/version"
@@ -143,7 +144,8 @@ func (b *builder) clusterKeys() []key {
 			help: "Bootstrap a cluster once this many servers have joined."},
 		{name: "replaces_cluster", to: (*string)(&n.Replaces), flag: "replaces-cluster", reloads: true,
 			help: "The ID of a cluster that is lost for good, and that this server's cluster replaces. Its client agents " +
-				"then follow their retry_join here."},
+				"then follow their retry_join here. With 'any', it replaces every cluster: for servers that keep no data on " +
+				"purpose. That is the default with -dev, unless it has retry_join."},
 		{name: "leave_on_terminate", to: &o.LeaveOnTerminate, def: !n.Server, shown: "LeaveOnTerm",
 			help: "Leave the cluster gracefully on SIGTERM. By default only client agents do. SIGQUIT never leaves."},
 		{name: "skip_leave_on_interrupt", to: &o.SkipLeaveOnInterrupt, def: n.Server, shown: "SkipLeaveOnInt",
@@ -162,8 +164,9 @@ func (b *builder) cluster() {
 	case n.Replaces == "":
 	case !n.Server:
 		b.fail("'replaces_cluster' requires 'server = true': set it at the new servers, and client agents follow")
-	case !n.Replaces.Valid():
-		b.fail("replaces_cluster: %q is not a cluster ID: use the cluster_id that 'info' shows at an old agent", n.Replaces)
+	case !n.Replaces.Valid() && n.Replaces != clusterid.Any:
+		b.fail("replaces_cluster: %q is not a cluster ID: use the cluster_id that 'info' shows at an old agent, or 'any'",
+			n.Replaces)
 	}
 	one := n.Expect == 1 && n.Server
 	if one {

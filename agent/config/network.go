@@ -10,6 +10,7 @@ import (
 
 	"concord/agent/daemon"
 	"concord/agent/daemon/discover"
+	"concord/agent/node/clusterid"
 )
 
 func (b *builder) addressKeys() []key {
@@ -314,6 +315,9 @@ func (b *builder) joinKeys() []key {
 func (b *builder) join() {
 	p := &b.out.Agent
 	p.LAN.Retry, p.WAN.Retry = b.seeds("retry_join", p.LAN.Retry), b.seeds("retry_join_wan", p.WAN.Retry)
+	if b.dev && p.Node.Server && p.Node.Replaces == "" && len(p.LAN.Retry) == 0 { // seeds may lead to a cluster with data
+		p.Node.Replaces = clusterid.Any
+	}
 	if len(p.WAN.Retry) > 0 && (!p.Node.Server || p.SerfWANPort < 0) {
 		b.warn("retry_join_wan has no effect: only a server with ports.serf_wan is in the WAN pool")
 	}

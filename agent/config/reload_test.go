@@ -120,9 +120,18 @@ func TestReloadWithBothKindsOfKeys(t *testing.T) {
 	require.ErrorContains(t, err, "only after a restart: enable_local_script_checks")
 }
 
+func TestDevServerReplacesAnyClusterUnlessItJoinsOne(t *testing.T) {
+	t.Parallel()
+	for arg, want := range map[string]string{"-server": "any", "-server=false": "", "-retry-join=a": ""} {
+		rt, _, err := Load([]string{"-dev", arg})
+		require.NoError(t, err)
+		require.EqualValues(t, want, rt.Agent.Node.Replaces, arg)
+	}
+}
+
 func TestReplacesClusterNeedsAServerAndAnID(t *testing.T) {
 	t.Parallel()
-	for _, id := range []string{"0123456789abcdef", "0123456789abcdef/0123456789abcde0+0123456789abcde1"} {
+	for _, id := range []string{"any", "0123456789abcdef", "0123456789abcdef/0123456789abcde0+0123456789abcde1"} {
 		require.EqualValues(t, id, load(t, "-server", "-replaces-cluster", id).Agent.Node.Replaces)
 	}
 	for want, args := range map[string][]string{

@@ -142,9 +142,6 @@ func (a *Agent) clusterStats(n *node.Node) map[string]string {
 			add("wan_known", string(r.Known))
 		}
 	}
-	if lost := n.LostCluster(); lost != "" {
-		stats["lost_cluster"] = string(lost)
-	}
 	if file := a.isolatingKeyring(n); file != "" {
 		stats["keyring_without_key"] = file
 	}

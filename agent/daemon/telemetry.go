@@ -104,14 +104,14 @@ func (r *reports) gauges(set telemetry.Set) {
 		load, lan, members, foreign = n.Load(), n.GossipStats(), n.Members(), n.ForeignMembers()
 		wan, inWAN = n.WANStats()
 		files, unconfirmed = n.Verification(), n.Unconfirmed()
-		dataGone = n.LostCluster() != ""
+		dataGone = n.IsClusterGone()
 		n.WithAgent(func(t time.Duration, s *local.State) { now, denials = t, s.Denials() })
 	}); err != nil {
 		return
 	}
 	denialGauges(set, denials)
 	set("cluster.data_gone",
-		"1 if the servers have formed a new cluster without the data of the one that client agents knew, else 0.",
+		"1 at a client agent that reaches only servers without its cluster's data, else 0.",
 		one(dataGone))
 	set("memberlist.health.score",
 		"Lifeguard's local health score: 0 is healthy, and higher values slow this agent's probes.", float64(lan.Health))

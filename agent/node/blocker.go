@@ -64,6 +64,8 @@ func (n *Node) Blocker() Blocker {
 				"'Two clusters' in the outage guide", []any{"leader", s.nameOf(s.quorum.conflict)}}
 	case n.leave.phase != staying, s != nil && s.leader != "":
 		return Blocker{}
+	case n.IsClusterGone():
+		return n.clusterGone()
 	case s == nil && len(n.Servers()) == 0:
 		return n.withoutServers()
 	}
@@ -124,14 +126,9 @@ func (n *Node) logBlocker(again bool) {
 // withoutServers is the Blocker of a client agent that has no live server.
 func (n *Node) withoutServers() Blocker {
 	live, failed := n.gossipedServers(func(serverInfo) bool { return true })
-	others := n.nameOthers(func(o identity.Other) bool { return !o.Related })
 	switch {
 	case len(live) > 0: // they have not confirmed it yet
 		return n.noneResponds(live)
-	case others != "":
-		return Blocker{ClusterGone, "this agent reaches no server of its cluster, and refuses those of another one",
-			"start its own servers. If the others replace them, " + n.giveUpRemedy() + " there",
-			[]any{"refused", others}}
 	case len(failed) > 0:
 		return Blocker{QuorumLost, "all servers have failed, or this agent cannot reach them",
 			"start them, or check the network", []any{"failed", strings.Join(failed, ", ")}}

@@ -47,7 +47,7 @@ func (h callHost) Send(to transport.Addr, req wire.Request, detour bool) {
 
 func (h callHost) Reply(to Origin, resp *wire.Response) {
 	if to.Token != 0 {
-		h.n.env.Reply(to.Token, h.n.lists.Complete(h.n.now, to.Token, resp))
+		h.n.env.Reply(to.Token, h.n.lists.Complete(h.n.now, to.Token, h.n.explainRefusal(resp)))
 		return
 	}
 	h.n.identity.nameCluster(&to)
@@ -63,7 +63,6 @@ func (h callHost) Received(req *wire.Request, resp *wire.Response) {
 		h.n.log(Info, "agent", "the servers' state was replaced: syncing services and checks again")
 		h.n.local.ServerUp(h.n.now)
 	}
-	h.n.identity.reportLoss()
 }
 
 func (h callHost) TooOld(req *wire.Request, server transport.Addr) *wire.Response {

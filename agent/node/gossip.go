@@ -38,7 +38,6 @@ const (
 	tagWANPort    = "wan_join_port"
 	tagGRPC       = "grpc_port"
 	tagGRPCTLS    = "grpc_tls_port"
-	tagLost       = "lost" // the cluster whose data a client agent misses
 	tagRanges     = "vip"
 	tagTokens     = "tokens" // set if a server of a secondary datacenter is configured to replicate tokens
 	tagMemory     = "memory" // set if a server has no data directory: "1", or memoryFounder
@@ -48,7 +47,7 @@ const (
 )
 
 // InternalTags are those that Consul's members lack, and that its clients are not shown.
-var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagLost, tagTokens, tagMemory}
+var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagTokens, tagMemory}
 
 // tags describes the node to the others.
 func (c Config) tags() map[string]string {
@@ -284,7 +283,6 @@ func (n *Node) onMember(p *pool, ev swim.Event) {
 		n.server.led.Reconciler.OnMember(ev)
 		n.server.bootstrap.onMember(ev)
 		n.server.autopilot.onMember(ev)
-		n.identity.reportMissed(ev.Member)
 	}
 	if what := strings.ToLower(strings.TrimPrefix(eventNames[ev.Type], "EventMember")); p == n.wan {
 		n.log(Info, "server", "Handled event for server in area", "event", "member-"+what, "server", ev.Member.Name, "area", "wan")

@@ -19,10 +19,9 @@ import (
 // affiliation connects package identity, which decides which cluster this agent belongs to, with gossip and Raft.
 type affiliation struct {
 	*identity.Agent
-	n        *Node
-	started  time.Duration
-	claims   []identity.Server // refused inside gossip, which must not be reentered
-	reported clusterid.Lost    // in the log
+	n       *Node
+	started time.Duration
+	claims  []identity.Server // refused inside gossip, which must not be reentered
 }
 
 func newAffiliation(n *Node, disk *Disk) (f *affiliation, err error) {
@@ -91,7 +90,6 @@ func (f *affiliation) onRoster() {
 		}
 		f.advertise()
 	}
-	f.reportLoss()
 }
 
 // onMember passes on a claim about a member of the agent's pool. With old, it is from another member's state.
@@ -144,13 +142,12 @@ func (f *affiliation) tags(base map[string]string, lan bool) map[string]string {
 		set(TagCluster, string(f.Cluster))
 		set(TagReplaces, string(f.Replaces))
 		restored := f.Restored
-		if restored == "" && f.Replaces.Root() != f.Pool.Root() {
+		if restored == "" && f.Replaces != clusterid.Any && f.Replaces.Root() != f.Pool.Root() {
 			restored = f.Replaces.Root() // client agents of concord.7 take their origins from this tag
 		}
 		set(TagRestored, restored)
 	} else if lan {
 		set(TagPool, cmp.Or(string(f.Cluster), f.Pool.Root()))
-		set(tagLost, string(f.Lost.First()))
 		if _, waits := f.Awaited(); f.Server && !waits {
 			set(TagReplaces, string(f.Pool))
 		} else {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/node/clusterid"
 	"concord/agent/node/identity"
 	"concord/agent/wire"
 	"concord/catalog"
@@ -174,10 +175,11 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 	for name, x := range map[string]struct {
 		server                                              string
 		restored, said, beside, repointed, edited, unlisted bool
+		ephemeral                                           bool
 		follows                                             bool
 	}{
 		"a stranger":                      {server: "other"},
-		"the same name":                   {server: "n0", follows: true},
+		"the same name":                   {server: "n0"},
 		"the same name, not listed":       {server: "n0", unlisted: true},
 		"the same name, as a neighbour":   {server: "n0", beside: true},
 		"a restored snapshot":             {server: "other", restored: true, follows: true},
@@ -186,6 +188,9 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 		"its name resolves to a stranger": {server: "other", repointed: true},
 		"retry_join was edited":           {server: "other", repointed: true, edited: true, follows: true},
 		"replaces_cluster":                {server: "other", said: true, follows: true},
+		"any":                             {server: "other", ephemeral: true, follows: true},
+		"any, not listed":                 {server: "other", ephemeral: true, unlisted: true},
+		"any at a neighbour":              {server: "other", ephemeral: true, beside: true},
 		"replaces_cluster, not listed":    {server: "other", said: true, unlisted: true},
 		"replaces_cluster at a neighbour": {server: "other", said: true, beside: true, follows: true},
 	} {
@@ -200,6 +205,9 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 			if x.said {
 				other.cfg.Replaces = server.Cluster()
 				require.NoError(t, other.Reload(other.cfg))
+			}
+			if x.ephemeral {
+				other.giveUp(clusterid.Any)
 			}
 			if x.beside {
 				client.seeks(server.at(), other.at())
@@ -220,7 +228,6 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 			default:
 				client.seeks(server.at(), other.at())
 			}
-			require.Equal(t, name == "the same name", client.said(dataIsGone))
 			if x.follows {
 				client.requireWritesTo(other)
 				return
@@ -231,12 +238,15 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 	}
 }
 
-// An agent without retry_join follows its server if that restarts without data, as -dev does.
+// An agent without retry_join follows its server if that restarts without data on purpose, as -dev does.
 func TestClientFollowsARestartedDevServer(t *testing.T) {
 	t.Parallel()
 	c, server, client := oneAndOne(t)
 	server.crash()
 	again := c.newServer(server.cfg.Name, server)
+	c.pass(time.Minute)
+	require.True(t, client.IsClusterGone())
+	again.giveUp(clusterid.Any)
 	c.pass(time.Minute)
 	client.requireWritesTo(again)
 }

@@ -76,7 +76,7 @@ func TestNewAgentThatKnowsItsServerOnlyFromGossip(t *testing.T) {
 		"a client":                   {other: "other"},
 		"a server":                   {other: "other", server: true},
 		"after a restart":            {other: "other", server: true, restarts: true},
-		"the cluster is rebuilt":     {other: "n0", server: true, follows: true},
+		"the same name":              {other: "n0", server: true},
 		"the server had failed then": {other: "other", server: true, gone: true, follows: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -222,6 +222,7 @@ func rebuildInWAN(t *testing.T, sameAddress bool) {
 }
 
 // Empty servers have the names of all old ones. Only one of them sees the old claims, before its own overwrite them.
+// They wait until an operator gives up the cluster.
 func TestNamesakeThatHasSeenNoOldServer(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, 1)
@@ -239,6 +240,11 @@ func TestNamesakeThatHasSeenNoOldServer(t *testing.T) {
 	require.NoError(t, sees.joins(client, false))
 	c.pass(time.Second)
 	c.intercept = nil
+	c.pass(time.Minute)
+	require.Empty(t, sees.Cluster()+blind.Cluster())
+	require.True(t, client.IsClusterGone())
+	sees.giveUp(client.Cluster())
+	blind.giveUp(client.Cluster())
 	c.until("they have a leader", func() bool { return sees.server.leads() || blind.server.leads() })
 	require.True(t, blind.Cluster().Heir())
 }

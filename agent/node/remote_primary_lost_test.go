@@ -188,6 +188,15 @@ func TestPrimaryIsEmptiedTwice(t *testing.T) {
 	})
 }
 
+func TestSecondaryFollowsAnEphemeralPrimary(t *testing.T) {
+	withEmptiedPrimary(t, func(_ *testing.T, e *emptied) {
+		e.requireRecords(1)
+		e.home.giveUp(clusterid.Any)
+		e.requireRecords()
+		e.requireOver()
+	})
+}
+
 func TestEmptyPrimaryDeniesTheReplicationToken(t *testing.T) {
 	withEmptiedPrimary(t, func(t *testing.T, e *emptied) {
 		e.create(2)

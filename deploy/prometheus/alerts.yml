@@ -137,7 +137,7 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "The servers of a datacenter have formed a new cluster, without the data of the former one"
+      summary: "The servers of a datacenter lack the data of the cluster that other agents know"
       remedy: "Run 'concord doctor', and check that the volumes of the servers are mounted."
   - alert: ConcordReplicationFails
     expr: consul_leader_replication_acl_policies_status == 0 or consul_leader_replication_config_entries_status == 0

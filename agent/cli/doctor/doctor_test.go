@@ -167,7 +167,6 @@ func faulty(t *testing.T) map[string]struct {
 			of("A", "9", `"wan_refused_by":"x.dc2,y.dc2",`)...),
 		"other-cluster": one("a has refused servers of another cluster: x at 10.9.0.1.", of("A", "9", met)...),
 		"cluster-gone":  reports("cluster-gone", gone("b", "c")...),
-		"data-gone":     one("The lost cluster is A.", of("B", "9", `"lost_cluster":"A",`)...),
 		"primary-emptied": one("dc0 has lost its data, so dc1 keeps its CA and the former records. The lost cluster is A.",
 			"/v1/internal/config-replication", "", `{"SourceDatacenter":"dc0","LostCluster":"A"}`),
 		"credentials-refused": one("The servers at the retry_join of a do not have its token.", append(headless, self,

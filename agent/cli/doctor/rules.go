@@ -56,16 +56,11 @@ var rules = []rule{
 			"the known ID, which the doctor prints at the refusing server, and reload them. Gossip may need some minutes " +
 			"to find that the old servers are gone, unless you run 'PROGRAM force-leave -wan NAME.DATACENTER' for each " +
 			"at the refusing server. If it replaces none, give the new cluster another datacenter name."},
-	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster.",
+	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster, or without data.",
 		each(goneCluster), nil,
-		"Start its own servers. If the others replace them, set replaces_cluster to the ID of its cluster at those, and " +
-			"reload them: all client agents then follow. To move only this one, run 'PROGRAM join -switch-cluster " +
-			"ADDRESS' there."},
-	{"data-gone", Problem, "A client agent has followed new servers that lack the data of its former cluster.",
-		first(goneData), nil,
-		"If the servers have started without their volumes, stop all of them, and start them with those: that loses " +
-			"the writes since. Otherwise restore a backup. To accept the loss, set replaces_cluster to the lost cluster " +
-			"at the servers, and reload them."},
+		"Start its own servers, with their volumes. If the others replace them, restore a backup there, or set " +
+			"replaces_cluster to the ID of its cluster at those, and reload them: all client agents then follow. To move " +
+			"only this one, run 'PROGRAM join -switch-cluster ADDRESS' there."},
 	{"primary-emptied", Problem, "The primary datacenter is a new cluster that has restored no backup.",
 		emptiedPrimary, nil,
 		"Start the primary's servers with their former volumes, or restore a backup there. To accept the loss, set " +

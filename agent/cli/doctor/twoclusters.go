@@ -103,16 +103,6 @@ func goneCluster(v *view) string {
 	return text
 }
 
-// goneData finds servers that client agents have followed although they lack the data.
-func goneData(v *view) []string {
-	lost := v.self.Stats["consul"]["lost_cluster"]
-	if lost == "" {
-		return nil
-	}
-	return []string{fmt.Sprintf("The servers of %s have formed a new cluster, and the data of the former one is gone. "+
-		"The lost cluster is %s.", v.self.Config.Datacenter, lost)}
-}
-
 // refusedCredentials is goneCluster with secure, where the agent cannot even talk to the other servers.
 func refusedCredentials(v *view) string {
 	if v.self.Stats["agent"]["credentials_refused"] == "" {

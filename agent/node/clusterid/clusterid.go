@@ -20,6 +20,12 @@ import (
 // All of these share the gossip pool of A. The empty ID is that of a cluster that is not known yet.
 type ID string
 
+// Any stands for every cluster in the setting replaces_cluster. It is the ID of none.
+const Any ID = "any"
+
+// Covers tells whether the receiver, a value of replaces_cluster, gives up a cluster.
+func (id ID) Covers(lost ID) bool { return lost != "" && (id == lost || id == Any) }
+
 // maxAncestors bounds the predecessors in an ID, because it has to fit into a gossip tag. It keeps the first one, and
 // the latest ones.
 const maxAncestors = 4

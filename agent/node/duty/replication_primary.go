@@ -124,7 +124,8 @@ func (w *PrimaryWatch) settle(p wire.Primary) {
 	if p.Cluster == "" && id.Named() && w.host.IsEpochOf(w.first, id) {
 		p.Datacenter, p.Cluster = w.cfg.Primary, string(id)
 	}
-	if p.Lost == "" || p.Cluster == string(id) && slices.ContainsFunc(replaces, clusterid.Lost(p.Lost).Has) {
+	accepted := slices.Contains(replaces, clusterid.Any) || slices.ContainsFunc(replaces, clusterid.Lost(p.Lost).Has)
+	if p.Lost == "" || p.Cluster == string(id) && accepted {
 		p.Lost, p.KeptThrough = "", 0
 	}
 	if p != w.host.SavedPrimary() {

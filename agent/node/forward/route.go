@@ -193,6 +193,9 @@ func (f *Forwarder) onNoServer(c *Call, _ input) {
 	f.respond(c, f.noServer(c))
 }
 
+// NoServers is the error of a client agent that knows no server.
+const NoServers = "No known Consul servers"
+
 // noServer is the response to a call that no server has taken.
 func (f *Forwarder) noServer(c *Call) *wire.Response {
 	switch {
@@ -205,7 +208,7 @@ func (f *Forwarder) noServer(c *Call) *wire.Response {
 	case f.crosses(c.Req) && !c.retries.leaderless:
 		return noPath()
 	case !f.isServer() && f.pick(c) == "":
-		return &wire.Response{Code: wire.Failed, Err: "No known Consul servers"}
+		return &wire.Response{Code: wire.Failed, Err: NoServers}
 	}
 	return NoLeader()
 }

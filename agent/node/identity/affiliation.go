@@ -33,8 +33,6 @@ type Affiliation struct {
 	Digest string           `json:"RetryJoin,omitempty"`
 	// Left tells that the agent has left, and not found its cluster since.
 	Left bool `json:",omitempty"`
-	// Lost are the former clusters of a client agent whose data its present one lacks.
-	Lost clusterid.Lost `json:",omitempty"`
 	// Primary is what a server of a secondary datacenter knows of the primary one.
 	Primary wire.Primary `json:",omitzero"`
 }
@@ -53,6 +51,12 @@ func (a *Agent) save() {
 		a.written = string(text)
 		a.host.Save(text)
 	}
+}
+
+// SetPrimary saves what a server of a secondary datacenter knows of the primary one.
+func (a *Agent) SetPrimary(p wire.Primary) {
+	a.Primary = p
+	a.save()
 }
 
 // digestOf stands for the lines of retry_join, which may have a cloud's secrets.

@@ -44,7 +44,7 @@ type Config struct {
 	Name      string
 	Server    bool
 	RetryJoin []string
-	// Replaces is the cluster that an operator has given up in favour of this server's.
+	// Replaces is the cluster that an operator has given up in favour of this server's, or clusterid.Any.
 	Replaces clusterid.ID
 }
 
@@ -103,13 +103,13 @@ func New(cfg Config, saved Affiliation, logged clusterid.ID, host Host, now time
 	if logged != "" && logged == saved.Cluster && saved.ReplacedBy != "" {
 		return nil, &ReplacedError{logged, saved.ReplacedBy}
 	}
-	a := &Agent{Config: cfg, Affiliation: saved, host: host, former: newFormer(saved.Servers, cfg.Name), now: now,
+	a := &Agent{Config: cfg, Affiliation: saved, host: host, former: newFormer(saved.Servers), now: now,
 		asked: map[string]time.Duration{}, alone: now, responded: now - Patience,
 		confirmAt: never, pollAt: never, recheckAt: never}
 	if a.Pool, a.ReplacedBy = cmp.Or(logged, saved.Cluster, saved.Pool), ""; logged != "" {
 		a.Cluster, a.state = logged, holder
 	} else if cfg.Server {
-		a.Cluster, a.Restored, a.Lost, a.Primary = "", "", "", wire.Primary{}
+		a.Cluster, a.Restored, a.Primary = "", "", wire.Primary{}
 	}
 	return a, nil
 }
@@ -160,9 +160,6 @@ func (a *Agent) OnServers(now time.Duration, leaving bool) {
 		}
 		if a.Servers = append(a.Servers, v.Name); len(a.RetryJoin) > 0 {
 			a.Addresses, a.Digest = append(a.Addresses, v.Gossip), cmp.Or(a.Digest, digestOf(a.RetryJoin))
-		}
-		if v.Cluster == a.Cluster && a.endsLoss(v) {
-			a.Lost = ""
 		}
 		if v.Restored != "" && !a.HasData() {
 			a.Origins = remember(a.Origins, v.Restored)

@@ -100,7 +100,7 @@ func TestServerWaitsForAnElectionOfThoseThatRespond(t *testing.T) {
 	}
 }
 
-// After a restart, a namesake of the one server that seemed alive must not be enough to bootstrap.
+// After a restart, a server still waits for the failed servers, and for those whose names empty servers have taken.
 func TestFailedServersAreAwaitedAfterARestart(t *testing.T) {
 	t.Parallel()
 	a, err := New(Config{Server: true}, Affiliation{Pool: "A"}, "", &quietHost{}, 0)
@@ -113,7 +113,7 @@ func TestFailedServersAreAwaitedAfterARestart(t *testing.T) {
 	a.OnMember(Server{ID: "3", Name: "lost", State: swim.StateAlive}, "A", false, false)
 	names, waits := a.Awaited()
 	require.True(t, waits)
-	require.Equal(t, []string{"stopped"}, names)
+	require.Equal(t, []string{"lost", "stopped"}, names)
 }
 
 // The second recovery was a neighbour of the first cluster, and not of the one that the agent is in by now.

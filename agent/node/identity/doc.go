@@ -7,8 +7,8 @@
 //     of its own cluster has a leader.
 //  2. A server that has seen a cluster in its pool bootstraps no other, until that one is given up (former.go).
 //  3. An agent whose cluster has no live server follows a cluster that descends from it, by a recovery or a backup.
-//  4. It follows any other cluster only if that replaces its own: the new servers say so (Config.Replaces), or they
-//     have the names of all old ones. In that case it remembers that the data is gone (lost.go).
+//  4. It follows any other cluster only if that replaces its own: the new servers say so (Config.Replaces). Their names
+//     and addresses prove nothing, because servers that start without their volumes keep both.
 //  5. It moves at once if an operator says so: by a join, or by a retry_join that leads elsewhere.
 //
 // kinship.go says what another cluster is to an agent, and the table in step.go what the agent does about it. Before it

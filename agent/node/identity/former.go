@@ -16,10 +16,10 @@ type former map[string]bool
 // maxFormer bounds them, since any member can invent servers.
 const maxFormer = 256
 
-func newFormer(names []string, own string) former {
+func newFormer(names []string) former {
 	f := former{}
 	for _, name := range names {
-		f[name] = name != own
+		f[name] = true
 	}
 	return f
 }
@@ -36,8 +36,9 @@ func (a *Agent) OnMember(s Server, pool clusterid.ID, forcedOut, old bool) {
 	_, known := a.former[s.Name]
 	switch {
 	case s.ID == "" || known && old || !known && (s.Cluster == "" || len(a.former) >= maxFormer):
-	case s.Cluster == "" || s.Name == a.Name || forcedOut:
+	case forcedOut:
 		a.former[s.Name] = false
+	case s.Cluster == "": // it has the name of a former server, whose volume may only be missing
 	case s.State != swim.StateLeft || !known: // one that has left by itself still has its data
 		a.former[s.Name] = true
 	}
@@ -66,7 +67,7 @@ func (a *Agent) GiveUp(name string) bool {
 // wait without knowing a name: client agents that have restarted tell only that their pool had a cluster. It then goes
 // by the other new servers, which advertise what they have given up.
 func (a *Agent) Awaited() (names []string, waits bool) {
-	if a.Pool != "" && a.Replaces == a.Pool {
+	if a.Replaces.Covers(a.Pool) {
 		return nil, false
 	}
 	names = slices.DeleteFunc(slices.Sorted(maps.Keys(a.former)), func(name string) bool { return !a.former[name] })

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"concord/agent/node/clusterid"
-	"concord/swim"
 )
 
 // kinship is what another cluster is to an agent.
@@ -35,7 +34,9 @@ func (a *Agent) kinship(o *Other) kinship {
 		return stranger
 	case o.verified && (id.Heir() || id.HasAncestors()):
 		return heir
-	case named && (restored || a.hasAllNames(id)):
+	case named && (restored || o.Replaces == clusterid.Any): // unlike an ID, Any does not make an heir of a neighbour
+		return heir
+	case named && own == "" && len(a.Servers) == 0: // it has never heard of a server, so it has none to wait for
 		return heir
 	}
 	return stranger
@@ -47,23 +48,7 @@ func (s Server) Succeeds(old clusterid.ID) bool {
 	if id := s.Cluster; id.Root() == old.Root() {
 		return s.Replaces == old || !old.Replaces(id) && (id.Heir() || id.HasAncestors())
 	}
-	return s.Replaces == old || s.Restored == old.Root()
-}
-
-// hasAllNames tells whether the servers of a cluster have taken the names of all servers of this agent's. One old
-// server that is only stopped may have all the data. An agent that has never heard of a server has none to wait for.
-func (a *Agent) hasAllNames(id clusterid.ID) bool {
-	others, own := a.Others(a.now), a.host.Servers()
-	remains := func(name string) bool {
-		return name != a.Name &&
-			!slices.ContainsFunc(others, func(o Other) bool { return o.Name == name && o.Cluster == id }) &&
-			!slices.ContainsFunc(own, func(s Server) bool { return s.Name == name && s.State == swim.StateLeft })
-	}
-	if len(a.Servers) == 0 {
-		return a.Cluster == ""
-	}
-	takes := func(o Other) bool { return o.Cluster == id && slices.Contains(a.Servers, o.Name) }
-	return slices.ContainsFunc(others, takes) && !slices.ContainsFunc(a.Servers, remains)
+	return s.Replaces.Covers(old) || s.Restored == old.Root()
 }
 
 // respondsAtAll tells whether a server of a cluster has responded at each of some addresses.

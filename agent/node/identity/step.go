@@ -3,8 +3,6 @@ package identity
 import (
 	"cmp"
 	"slices"
-
-	"concord/agent/node/clusterid"
 )
 
 type state uint8
@@ -101,10 +99,10 @@ func (a *Agent) followIfLost(*Other) {
 	for _, o := range a.Others(a.now) {
 		switch k := a.kinship(&o); {
 		case k == successor && (gone || silent >= briefOutage || a.now-a.doubted >= Patience):
-			a.move(&o, a.Lost, "its cluster was recovered")
+			a.move(&o, "its cluster was recovered")
 			return
 		case k == heir && (silent >= Patience || silent >= AskTimeout && a.respondsAtAll(o.Cluster, a.Addresses)):
-			a.move(&o, a.Lost.After(a.Cluster, o.Cluster), "its cluster has no live server, and the other one replaces it")
+			a.move(&o, "its cluster has no live server, and the other one replaces it")
 			return
 		case k != stranger:
 			waits = true
@@ -145,11 +143,11 @@ func (a *Agent) Abstains() bool { return a.state >= yielding && a.host.Leaderles
 
 func (a *Agent) obey(o *Other) {
 	a.Origins = nil
-	a.move(o, "", "an operator has sent it there")
+	a.move(o, "an operator has sent it there")
 }
 
-// move makes the agent a member of the cluster of another one, which may lack the data of some.
-func (a *Agent) move(o *Other, lost clusterid.Lost, why string) {
+// move makes the agent a member of the cluster of another one.
+func (a *Agent) move(o *Other, why string) {
 	from, origins, at := a.Pool, a.Origins, cmp.Or(o.Via, o.Gossip)
 	a.settle()
 	a.host.Expel(at) // what it was before
@@ -162,9 +160,6 @@ func (a *Agent) move(o *Other, lost clusterid.Lost, why string) {
 	a.Seeds, a.Digest, a.Addresses = slices.Clone(a.Named), digestOf(a.RetryJoin), nil // so that it does not move back
 	if o.ID != "" {
 		a.Servers = []string{o.Name}
-	}
-	if a.Lost = lost; a.endsLoss(o.Server) {
-		a.Lost = ""
 	}
 	a.save()
 	a.host.Moved(from, o.Server, why)

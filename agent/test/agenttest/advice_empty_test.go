@@ -12,20 +12,6 @@ import (
 
 // emptyRemedies are those for servers that have started without their data.
 var emptyRemedies = []remedy{
-	{"data-gone", "If the servers have started without their volumes, stop all of them, and start them with those: " +
-		"that loses the writes since. Otherwise restore a backup. To accept the loss, set replaces_cluster to the lost " +
-		"cluster at the servers, and reload them.", []way{
-		{"mount the volumes", onlyOpen, func(o *operator) {
-			o.followEmptyServers()
-			o.mountVolumes()
-			o.awaitGauge(o.clients[0], "cluster.data_gone", 0)
-		}},
-		{"restore", onlyOpen, func(o *operator) { o.restore(o.followEmptyServers()) }},
-		{"accept the loss", onlyOpen, func(o *operator) {
-			o.followEmptyServers()
-			o.acceptLoss()
-		}},
-	}},
 	{"primary-emptied", "Start the primary's servers with their former volumes, or restore a backup there. To accept " +
 		"the loss, set replaces_cluster to the lost cluster at the primary's servers, and reload them: the secondaries " +
 		"then delete their former intentions and ACLs, and take the new CA.", []way{
@@ -55,20 +41,33 @@ var emptyRemedies = []remedy{
 	}},
 }
 
-// followEmptyServers starts all servers without their volumes. They and a restarted client agent must report that.
-func (o *operator) followEmptyServers() (backup string) {
+// refuseEmptyServers starts all servers without their volumes, and lets them form a cluster before they meet an agent.
+// A client agent must refuse them, also after a restart, and name the remedies.
+func (o *operator) refuseEmptyServers() (backup string) {
 	o.form()
 	client := o.clients[0]
 	backup = o.backUp(client)
-	o.rebuild()
-	o.awaitCluster()
+	o.rebuildApart()
 	client.Restart()
-	for _, a := range []*Agent{client, o.servers[0]} {
-		o.consult(a)
-		o.awaitGauge(a, "cluster.data_gone", 1)
-		require.Contains(o, a.Log(), "the data of the former one is gone")
+	o.consult(client)
+	o.awaitGauge(client, "cluster.data_gone", 1)
+	for _, method := range []string{"GET", "PUT"} {
+		r := client.Do(time.Minute, method, "/v1/kv/first", "")
+		require.Equal(o, 500, r.Status)
+		require.Regexp(o, "with their volumes.*restore a backup.*replaces_cluster.*: No known Consul servers$", r.Body)
 	}
+	client.Get("/v1/agent/services")
 	return backup
+}
+
+// rebuildApart is rebuild, with servers that meet no other agent until they have a leader.
+func (s *site) rebuildApart() {
+	s.moveAside(s.servers...)
+	heal := s.isolate(s.servers...)
+	s.start(s.servers...)
+	each(s.servers, (*Agent).awaitLeader)
+	heal()
+	s.logIn()
 }
 
 const webToDB = "/v1/connect/intentions/check?source=web&destination=db"
@@ -82,7 +81,7 @@ func (o *operator) emptyPrimary() (far *Agent, backup string) {
 	o.requireFollower(far, false)
 	roots := far.Get("/v1/connect/ca/roots")
 	backup = o.backUp(o.clients[0])
-	o.rebuild()
+	o.rebuildApart()
 	o.consult(far)
 	far.Restart()
 	o.servers[0].run("intention", "create", "-deny", "web", "cache")

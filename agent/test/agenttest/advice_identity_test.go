@@ -110,15 +110,21 @@ var identityRemedies = []remedy{
 		}},
 	}},
 
-	{"cluster-gone", "Start its own servers. If the others replace them, set replaces_cluster to the ID of its cluster " +
-		"at those, and reload them: all client agents then follow. To move only this one, run 'join -switch-cluster " +
-		"ADDRESS' there.", []way{
+	{"cluster-gone", "Start its own servers, with their volumes. If the others replace them, restore a backup there, or " +
+		"set replaces_cluster to the ID of its cluster at those, and reload them: all client agents then follow. To move " +
+		"only this one, run 'join -switch-cluster ADDRESS' there.", []way{
+		{"mount the volumes", onlyOpen, func(o *operator) {
+			o.refuseEmptyServers()
+			o.mountVolumes()
+			o.awaitGauge(o.clients[0], "cluster.data_gone", 0)
+		}},
+		{"restore", onlyOpen, func(o *operator) { o.restore(o.refuseEmptyServers()) }},
 		{"set replaces_cluster", onlyOpen, func(o *operator) {
 			o.switchServers()
 			o.consult(o.clients[0])
 			id := o.find(o.what, `Its cluster is (\S+)\.`)[0]
-			o.logs(o.clients[0], fmt.Sprintf("start its own servers. If the others replace them, set replaces_cluster = "+
-				"%q and reload there", id))
+			o.logs(o.clients[0], fmt.Sprintf("start its own servers, with their volumes. If the others replace them, "+
+				"restore a backup there, or set replaces_cluster = %q and reload", id))
 			o.replaceCluster(id)
 		}},
 		{"switch", onlyOpen, func(o *operator) {

@@ -133,7 +133,7 @@ func TestClientsFollowARestoredSnapshot(t *testing.T) {
 	})
 }
 
-// Pods come back without data, with their names and at new addresses.
+// Pods that keep no data on purpose come back with their names and at new addresses.
 func TestClientsFollowRebuiltPods(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -143,6 +143,7 @@ func TestClientsFollowRebuiltPods(t *testing.T) {
 		for _, a := range c.Agents() {
 			a.Config[0] = retryJoin("servers.example")
 		}
+		each(c.Servers, func(s *Agent) { s.Config = append(s.Config, `replaces_cluster = "any"`) })
 		c.Start()
 		for _, s := range c.Servers {
 			s.Crash()

@@ -89,7 +89,8 @@ func (f *fleet) isOne(servers []*Agent) {
 	}
 }
 
-// Empty pods take the names of all old servers, one after the other, so none of those can come back.
+// Empty pods take the names of all old servers, one after the other. Their volumes may only be missing, so they wait,
+// unless they keep no data on purpose.
 func TestSlowRebuildWithTheOldNames(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -101,6 +102,19 @@ func TestSlowRebuildWithTheOldNames(t *testing.T) {
 			time.Sleep(time.Minute)
 			a.Start()
 		}
-		w.await("a write", func() bool { return f.client.Try("PUT", "/v1/kv/env", "new").OK() })
+		time.Sleep(time.Minute)
+		r := f.client.Do(time.Minute, "PUT", "/v1/kv/env", "new")
+		require.Regexp(w, "with their volumes.*replaces_cluster.*: No cluster leader$", r.Body)
+		require.True(w, reports(f.old[0], "waits-for-lost")())
+
+		for _, a := range f.old {
+			a.Config = append(a.Config, `replaces_cluster = "any"`)
+		}
+		for range 2 {
+			each(f.old, (*Agent).Crash)
+			each(f.old, func(a *Agent) { require.NoError(w, os.RemoveAll(a.DataDir)) })
+			each(f.old, func(a *Agent) { a.Start() })
+			w.Within(2*time.Minute, "a write", func() bool { return f.client.Try("PUT", "/v1/kv/env?cas=0", "new").OK() })
+		}
 	})
 }

@@ -127,14 +127,15 @@ func startDamaged(t *testing.T) *testcluster.Agent {
 	return p
 }
 
-// startBereft starts a client agent that remembers how it followed servers without the data of their former cluster.
-func startBereft(t *testing.T) *testcluster.Agent {
+// startBereft starts a client agent whose retry_join leads to a server of another cluster than its own.
+func startBereft(t *testing.T, server *testcluster.Agent) *testcluster.Agent {
 	t.Helper()
-	p := testcluster.NewAgent(t, "bereft", map[string]any{"telemetry": scraped})
+	p := testcluster.NewAgent(t, "bereft", map[string]any{"telemetry": scraped,
+		"retry_join": []string{fmt.Sprint(server.Host, ":", server.LAN)}})
 	data := filepath.Join(p.Dir, "data")
 	require.NoError(t, os.MkdirAll(filepath.Join(data, "serf"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(data, "node-id"), []byte("2257e384-8ccf-4fd9-80fe-12042cef06fb\n"), 0o600))
-	saved := checksum.Append([]byte(`{"Cluster": "fd9e399a655a9ecf", "Lost": "0a1b2c3d4e5f6071"}` + "\n"))
+	saved := checksum.Append([]byte(`{"Cluster": "fd9e399a655a9ecf"}` + "\n"))
 	require.NoError(t, os.WriteFile(filepath.Join(data, "serf", "cluster"), saved, 0o600))
 	p.Start()
 	return p
@@ -250,7 +251,7 @@ scrape_configs:
 - {job_name: concord, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 - {job_name: others, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 `, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary, startDamaged(t),
-		startBereft(t), startWithVault(t, "vaultless", fmt.Sprint("http://127.0.0.1:", testcluster.FreePort(t))),
+		startBereft(t, c.Servers[0]), startWithVault(t, "vaultless", fmt.Sprint("http://127.0.0.1:", testcluster.FreePort(t))),
 		startUprooted(t))))}
 	f.await("others", "ConcordCACannotSign", "ConcordCACannotRenew")
 	f.await("others", "ConcordDataDamaged", "ConcordDataUnverified", "ConcordDataGone")

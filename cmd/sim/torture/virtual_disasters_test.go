@@ -122,12 +122,17 @@ func (s *virtualScene) restore(meanwhile func()) {
 	}
 }
 
-// rebuildServers replaces all servers with empty ones that have their names.
+// rebuildServers replaces all servers with empty ones that have their names. They meet no client agent until they have
+// formed a cluster, because they would then wait for the old servers.
 func (s *virtualScene) rebuildServers() {
 	for _, a := range s.primary.Servers {
 		a.Crash()
 		require.NoError(s, os.RemoveAll(a.DataDir))
+		for _, client := range s.primary.Clients {
+			s.cut(a.Host, client.Host)
+		}
 	}
+	defer s.heal()
 	for _, a := range s.primary.Servers {
 		time.Sleep(s.rng.Duration(0, 20*time.Second))
 		a.Start()

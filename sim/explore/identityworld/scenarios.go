@@ -3,6 +3,7 @@ package identityworld
 import (
 	"net/netip"
 
+	"concord/agent/node/clusterid"
 	"concord/agent/node/identity"
 	"concord/sim/explore"
 )
@@ -28,6 +29,8 @@ func Scenarios() []explore.Scenario {
 		forClient("staging", "retry_join also leads to the old cluster", world{other: backup, retryJoin: both, follows: true}),
 		forClient("replaces", "n has replaces_cluster",
 			world{other: identity.Server{Name: "n", Cluster: "B", Replaces: old}, retryJoin: onlyN, follows: true}),
+		forClient("ephemeral", "n replaces any cluster",
+			world{other: identity.Server{Name: "n", Cluster: "B", Replaces: clusterid.Any}, retryJoin: onlyN, follows: true}),
 		forClient("edited", "retry_join was edited to lead to n",
 			world{other: identity.Server{Name: "n", Cluster: "B"}, retryJoin: onlyN, edited: true, follows: true}),
 		forClient("stranger", "n replaces a third cluster",

@@ -11,7 +11,7 @@ import (
 )
 
 // large scenarios take seconds, so only the search tier explores them.
-var large = []string{"identity/recovery", "identity/staging", "identity/replaces"}
+var large = []string{"identity/recovery", "identity/staging", "identity/replaces", "identity/ephemeral"}
 
 func TestRulesHoldInEveryOrder(t *testing.T) {
 	t.Parallel()
