@@ -63,7 +63,14 @@ func (f *datacenters) admitPacket(p *swim.Packet, stream bool) bool {
 	here := strings.HasSuffix(m.From, wanName("", n.cfg.Datacenter))
 	if !here && stream && m.Type == swim.MsgPushPullReply && p.Conn == 0 && m.Buckets == nil && n.identity.HasData() {
 		// A member that has taken this one in replies with the claims of both.
-		f.noteRefusal(Refusal{Server: m.From, ByIt: true}, len(m.Members) == 1)
+		refused := len(m.Members) == 1
+		f.noteRefusal(Refusal{Server: m.From, ByIt: true}, refused)
+		if refused && m.Join && n.refuseFromWAN(m.Members[0]) == nil { // otherwise swim gives this server's own reason
+			n.wan.TurnAway(n.now, *p, fmt.Errorf("Member '%s' has refused this server, and its log says why. If it knows "+
+				"another cluster as datacenter '%s', use 'force-leave -wan' there for each server of that cluster, once "+
+				"they are lost for good", m.From, n.cfg.Datacenter))
+			return false
+		}
 	}
 	if p.Pool != 0 && own != 0 && p.Pool != own && here {
 		return slices.ContainsFunc(m.Members, func(u *swim.Update) bool { return u.Name == m.From && f.isOtherHere(u) })

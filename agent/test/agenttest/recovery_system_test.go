@@ -5,13 +5,13 @@ package agenttest
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"concord/agent/node/identity"
-	"concord/internal/test/known"
 )
 
 // Somebody recovers a copy of a failed server's data directory on another host, which can reach the cluster.
@@ -145,10 +145,15 @@ func TestRefusedWANJoinFails(t *testing.T) {
 		far := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Primary: c}).Servers[0]
 		s := named(w, "new", Spec{Servers: 1}).Servers[0]
 		out, code := s.CLI("join", "-wan", far.IP.String())
+		require.NotZero(w, code, out)
+		require.Contains(w, out, "has refused this server")
+		require.NotContains(w, s.run("members", "-wan"), "dc2")
 		w.await("the refusal", reports(far, "wan-refused"))
-		known.Bug(w, "refused-wan-join-succeeds", "Successfully joined", func(t require.TestingT) {
-			require.NotZero(t, code, out)
-		})
+
+		c.Servers[0].Crash()
+		w.Within(5*time.Minute, "the failure", func() bool { return strings.Contains(far.run("members", "-wan"), "failed") })
+		far.run("force-leave", "-wan", "olds1.dc1")
+		require.Contains(w, s.run("join", "-wan", far.IP.String()), "Successfully joined")
 	})
 }
 
