@@ -70,6 +70,7 @@ type Pool struct {
 	keys    keyState
 	notices []swim.Notice
 	id      uint64 // that its packets carry
+	own     []Send // see SendDatagram
 }
 
 // Send is a message to be sent.
@@ -282,9 +283,16 @@ func (d Dropped) Total() (sum uint64) {
 	return sum
 }
 
+// SendDatagram sends a message of the driver's own, for Config.Admit of the receiver. It has no effect on this member,
+// and carries no claims.
+func (p *Pool) SendDatagram(to netip.AddrPort, m swim.Message) {
+	p.own = p.pack(p.own, &swim.Packet{Addr: to, Message: m}, false)
+}
+
 // HasOutput tells whether Output has anything.
 func (p *Pool) HasOutput() bool {
-	return len(p.keys.saves) > 0 || len(p.keys.results) > 0 || len(p.notices) > 0 || p.Node.HasOutput()
+	return len(p.keys.saves) > 0 || len(p.keys.results) > 0 || len(p.notices) > 0 || len(p.own) > 0 ||
+		p.Node.HasOutput()
 }
 
 // Output returns everything to do since the last call, and forgets it. The pool may then have more to do for its keys,
@@ -303,7 +311,8 @@ func (p *Pool) Output() Output {
 	for i := range out.Streams {
 		out.Sends = p.pack(out.Sends, &out.Streams[i], true)
 	}
-	out.Packets, out.Streams = nil, nil
+	out.Sends = append(out.Sends, p.own...)
+	out.Packets, out.Streams, p.own = nil, nil, nil
 	return out
 }
 

@@ -91,6 +91,7 @@ func (b *builder) servers() {
 	}
 	n := &b.out.Agent.Node
 	n.Raft, n.RequestTimeout = node.RaftTiming(b.raftMultiplier), b.rpcTimeout
+	n.Listens = !b.dev
 	b.limits()
 	b.foreignAgents()
 }

@@ -245,8 +245,12 @@ func (b *bootstrap) blocker() Blocker {
 		}
 		return Blocker{WaitsForLost, "this server does not bootstrap, because it has seen a cluster whose servers may " +
 			"come back", "start them, or finish their recovery. If all of them are lost for good, " + giveUp, facts}
+	case b.s.listener.isCalled() && (n.cfg.Alone() || len(set) > 0) && b.promise == "":
+		return b.s.listener.blocker()
 	case n.cfg.RefusesToFound() && (n.cfg.Alone() || len(set) > 0):
 		return FoundingRefusal()
+	case n.cfg.Alone() && b.s.listener.listens():
+		return Blocker{}
 	case n.cfg.Alone():
 		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
 			"it bootstraps one by itself if none of them has one", nil}

@@ -61,6 +61,8 @@ type Config struct {
 	Expect    int
 	// AskFirst: before this server forms a cluster alone, the driver asks other members, and then calls FormCluster.
 	AskFirst bool
+	// Listens: before this server takes part in a bootstrap, it listens for a cluster that misses it.
+	Listens bool
 	// Exposed is Exposure.Exposed for this server. It then founds no cluster, and lets no upgrade finish.
 	Exposed bool
 	// HasInitialState: the driver loads a snapshot into the new cluster, which thus continues an existing cluster.

@@ -39,6 +39,8 @@ func (d leaderOnly) tick() {
 // duties are those of every server. The list has all of them, in the order in which they are called.
 type duties struct {
 	bootstrap    *bootstrap
+	listener     *callListener
+	rollCall     *rollCall
 	autopilot    *pilot
 	replacement  *replacement
 	transfer     *transfer
@@ -63,8 +65,10 @@ func newDuties(s *server, disk Disk) duties {
 		contact: newLeaderContact(s), silence: newSilence(s), levels: newLevels(s, &disk.Applied), led: led,
 		replacement: newReplacement(s, &disk), checkups: newCheckups(s)}
 	d.unconfirmed = &unconfirmedLog{timer: timer{never}, s: s}
+	d.listener, d.rollCall = newCallListener(s, !d.bootstrap.done), newRollCall(s)
 	only := func(d duty.Duty) serverDuty { return leaderOnly{s, d} }
-	d.list = []serverDuty{d.bootstrap, only(led.Reconciler), only(d.autopilot), d.transfer, only(led.Coordinates),
+	d.list = []serverDuty{d.listener, d.bootstrap, d.rollCall,
+		only(led.Reconciler), only(d.autopilot), d.transfer, only(led.Coordinates),
 		d.diskWatch, d.quorum, only(led.Sessions), only(led.LockDelays), only(led.Keys), only(led.Tokens),
 		only(led.InitialACLs), only(led.ACLReplica), only(led.InitialEntries), only(led.EntryReplica), only(led.Gateways),
 		d.claims, d.replyWaiters, only(led.TokenCache), only(led.VirtualIPs), d.contact, d.silence, only(led.History),

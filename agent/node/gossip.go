@@ -266,6 +266,9 @@ func (n *Node) tellMembers() {
 	if changes != n.toldMembers {
 		n.toldMembers = changes
 		n.routes.noteSuspects()
+		if n.server != nil {
+			n.server.rollCall.soon()
+		}
 		n.env.Agent(AgentTask{MembersChanged: true})
 	}
 }

@@ -64,6 +64,12 @@ func ReleaseThatSaved(member []byte) string {
 // older member. As a leader it would otherwise deregister that member's services.
 func (n *Node) admitLAN(p *swim.Packet, stream bool) bool {
 	m := &p.Message
+	if m.Type == swim.MsgPing && m.Seq == seqRollCall {
+		if n.server != nil {
+			n.server.listener.onRollCall(p)
+		}
+		return false
+	}
 	if n.identity.Pool == "" && stream && p.Conn == 0 && m.Type == swim.MsgPushPullReply && m.Join {
 		if older := n.cfg.OlderMembers(m, false); len(older) > 0 {
 			err := n.cfg.RefuseOlder(older[0])

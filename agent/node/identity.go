@@ -30,7 +30,7 @@ func newAffiliation(n *Node, disk *Disk) (f *affiliation, err error) {
 	if cfg.Server {
 		logged = disk.cluster(saved.Cluster)
 	}
-	if cfg.Server && logged == "" && cfg.Alone() && !cfg.AskFirst { // it forms a cluster of its own
+	if cfg.Server && logged == "" && cfg.Alone() && !cfg.AskFirst && saved.Cluster != "" { // it forms a cluster of its own
 		saved = identity.Affiliation{}
 	}
 	if saved.Primary.Datacenter != cfg.ACL.Primary { // an operator has chosen another primary datacenter

@@ -136,6 +136,10 @@ func (f *affiliation) welcomes(p *swim.Packet) bool {
 	if m.Type == swim.MsgPushPull && m.Target != "" && m.Target != n.cfg.Name && m.TargetID != n.cfg.ID {
 		return known // it is for the agent that had this address before
 	}
+	if n.server != nil && n.server.listener.listens() && (n.cfg.Alone() || n.cfg.Expect > 0) {
+		// It listens for servers. Client agents that only remember its address must not keep it from a rebuild.
+		return known || slices.Contains(seeds, p.Addr) || m.Join && !n.cfg.Alone()
+	}
 	unseeded := len(seeds) == 0 && (len(f.RetryJoin) == 0 || f.Named != nil)
 	return unseeded || known || m.Join || slices.Contains(seeds, p.Addr) ||
 		m.Target == n.cfg.Name && f.Alone(n.now) >= identity.Patience

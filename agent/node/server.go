@@ -184,6 +184,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	if m.Type == raft.MsgPreVote { // also for the server that had this address, and whose data is lost
 		s.quorum.campaignAt = s.n.now
 	}
+	s.listener.onRaft(&m, e.From)
 	if m.To != s.n.cfg.Raft.ID || s.bootstrap.writing || !s.mayVote() {
 		return
 	}
@@ -219,6 +220,7 @@ func (s *server) onPeerLost(ev transport.Event) {
 		if s.addrs[v.ID] != ev.Peer {
 			continue
 		}
+		s.rollCall.onConnectionLost(v.ID)
 		if ev.Class == transport.Raft {
 			s.raft.PeerUnreachable(s.n.now, v.ID)
 			s.autopilot.connectionLost(v.ID)

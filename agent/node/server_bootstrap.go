@@ -85,7 +85,7 @@ func (b *bootstrap) awaited() (names []string, waits bool) {
 // holdsBack tells whether this server must not form a cluster now.
 func (b *bootstrap) holdsBack() bool {
 	_, waits := b.awaited()
-	return waits || b.s.n.cfg.RefusesToFound()
+	return waits || b.s.listener.listens() || b.s.listener.isCalled() || b.s.n.cfg.RefusesToFound()
 }
 
 // giveUp is force-leave for a former server. It tells whether the name is of one.
@@ -353,8 +353,10 @@ func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 	switch {
 	case b.hasCluster():
 		refuse("already part of a cluster")
-	case waits:
+	case waits || b.s.listener.isCalled():
 		refuse("it has seen a cluster whose servers may come back")
+	case b.s.listener.listens(): // a refusal would cost the requester a pause
+		b.s.listener.deferred = append(b.s.listener.deferred, deferredPromise{c, p})
 	case n.cfg.RefusesToFound():
 		refuse(ExposedCause + ": " + ExposedRemedy)
 	case b.promise == want && slices.Index(p.Set, p.ID) > 0 && p.ID != n.cfg.ID:
@@ -374,6 +376,7 @@ func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 
 // takeBack ends the promise. The server that asked for it gave up before it wrote anything, so no server depends on it.
 func (b *bootstrap) takeBack(c *call, p *wire.BootstrapRelease) {
+	b.s.listener.drop(p.Attempt)
 	done := func() { b.s.n.calls.Respond(c, &wire.Response{}) }
 	if b.promise == promiseOf(p.Set) && b.given == p.Attempt && len(p.Set) > 0 && p.Set[0] == p.ID && !b.hasCluster() {
 		b.savePromise("", done)
@@ -415,7 +418,8 @@ func (b *bootstrap) form(set []string) {
 	}
 	hard := first.HardState
 	s.persist(PersistTask{HardState: &hard, Entries: first.Entries}, func() {
-		r, err := raft.New(s.n.cfg.Raft, first, s.n.rng.Fork("raft"), s.n.now)
+		// The listening counts towards the first election timeout, since there is no leader to wait for.
+		r, err := raft.New(s.n.cfg.Raft, first, s.n.rng.Fork("raft"), s.n.now-s.listener.span)
 		if err != nil {
 			s.n.log(Error, "server", "failed to bootstrap cluster", "error", err)
 			return
