@@ -63,6 +63,7 @@ type Host struct {
 	copied     bool           // another machine with its ID runs
 	replayed   bool           // it heard recordings of messages to a former life
 	abandoned  bool           // outside the core of liveness mode: if it is down or paused, it stays so
+	unseeded   bool           // it has no retry_join
 	replicated int            // bytes of large Raft messages that were sent to it
 	chunks     map[string]int // how often each chunk of a snapshot was sent to it; nil: they are not counted
 	node       *node.Node
@@ -283,7 +284,9 @@ func (h *Host) boot() error {
 	if h.w.Options.Network.NoUDP && !h.server && h.epoch == 1 { // the other servers must hear of it without datagrams
 		seeds = seeds[h.index%len(seeds):][:1]
 	}
-	h.input(func() { h.join(seeds, h.node.Join) })
+	if !h.unseeded {
+		h.input(func() { h.join(seeds, h.node.Join) })
+	}
 	if wan := h.w.wanSeeds(h); len(wan) > 0 {
 		h.input(func() {
 			h.join(wan, func(seeds []netip.AddrPort, done func(swim.JoinResult)) {

@@ -27,6 +27,8 @@ import (
 //     return. If the lost servers elect a leader again, an operator stops them.
 //   - replace-quorum: empty servers replace a quorum, and must not bootstrap.
 //   - no-volumes: all servers run on empty disks for a while. No client agent may read or write there.
+//   - lose-founder: a server returns without its disk, with bootstrap_expect = 1 and without retry_join. It must not
+//     bootstrap. The others have to reach it, so a run with this fault has no other.
 //
 // Checks: "cluster" and "fencing", and in the end each agent must write to its own cluster. A recovery forks the log.
 // From then on, only these checks and figure 3 of Raft (trace/safety), which follows each fork, apply to that cluster.
@@ -41,6 +43,9 @@ var clustersSuite = &suite{
 		if expect := h.w.clusters().expect[h]; expect > 0 && c.Affiliation.Pool != "" {
 			c.Expect = expect
 		}
+		if c.Listens = h.w.Options.hasFault("lose-founder"); h.w.clusters().founders[h] != "" {
+			c.Expect, c.RetryJoin = 1, nil
+		}
 	},
 	play: func(w *World) { w.clusters().play() },
 	promises: map[string]promise{
@@ -51,15 +56,16 @@ var clustersSuite = &suite{
 // twoClusters is the state of that suite.
 type twoClusters struct {
 	*simulation
-	first   map[*Host]string      // gossip addresses at the start, which stay in retry_join
-	moved   map[*Host]bool        // has had another address
-	settled map[*Host]bool        // has written to its cluster, and so knows it
-	split   map[*World]bool       // was recovered twice, apart
-	bare    map[*World]bool       // its servers run without their volumes
-	emptied map[*Host]bool        // has returned without data, and so joins the cluster that it meets first
-	expect  map[*Host]int         // the bootstrap_expect of a replacement, from its first start in the pool on
-	former  []clusterid.ID        // of the clusters that were recovered
-	revived map[clusterid.ID]bool // those of them that have elected a leader since
+	first    map[*Host]string       // gossip addresses at the start, which stay in retry_join
+	moved    map[*Host]bool         // has had another address
+	settled  map[*Host]bool         // has written to its cluster, and so knows it
+	split    map[*World]bool        // was recovered twice, apart
+	bare     map[*World]bool        // its servers run without their volumes
+	emptied  map[*Host]bool         // has returned without data, and so joins the cluster that it meets first
+	expect   map[*Host]int          // the bootstrap_expect of a replacement, from its first start in the pool on
+	founders map[*Host]clusterid.ID // has returned with bootstrap_expect = 1, and was in that cluster
+	former   []clusterid.ID         // of the clusters that were recovered
+	revived  map[clusterid.ID]bool  // those of them that have elected a leader since
 }
 
 func clusters(seed uint64) Options {
@@ -83,6 +89,10 @@ func clusters(seed uint64) Options {
 			o.Faults.Every[kind] = every
 		}
 	}
+	if delete(o.Faults.Every, "lose-founder"); seed%8 == 0 {
+		o.Faults.Every = map[string]time.Duration{"lose-founder": r.Duration(4*second, 12*second)}
+		o.Servers = 3 + r.IntN(3) // autopilot removes none of three
+	}
 	// The records of the planted bugs rely on the lower seeds.
 	o.Faults.Impatient = seed > 1000 && o.hasFault("recover", "replace-quorum")
 	return o
@@ -96,7 +106,7 @@ func addNeighbour(w *World) {
 	c := w.clusters()
 	*c = twoClusters{simulation: w.simulation, first: map[*Host]string{}, moved: map[*Host]bool{},
 		settled: map[*Host]bool{}, split: map[*World]bool{}, emptied: map[*Host]bool{}, expect: map[*Host]int{},
-		revived: map[clusterid.ID]bool{}, bare: map[*World]bool{}}
+		revived: map[clusterid.ID]bool{}, founders: map[*Host]clusterid.ID{}, bare: map[*World]bool{}}
 	for _, h := range c.all() {
 		c.first[h] = h.gossip
 	}
@@ -196,13 +206,16 @@ func (c *twoClusters) retryJoin(h *Host) (addrs []netip.AddrPort) {
 }
 
 func (c *twoClusters) seek(h *Host) {
-	if h.rng.Chance(1, 4) && h.node.SeeksServers() {
+	if h.rng.Chance(1, 4) && h.node.SeeksServers() && !h.unseeded {
 		h.input(func() { h.node.Seek(c.retryJoin(h)) })
 	}
 }
 
 // boots tells an agent what its retry_join resolves to, as the daemon does.
 func (c *twoClusters) boots(h *Host) {
+	if h.unseeded {
+		return
+	}
 	h.input(func() { h.node.SetRetryJoin(c.retryJoin(h)) })
 }
 

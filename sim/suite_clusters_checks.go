@@ -27,6 +27,9 @@ func (c *twoClusters) checkAgent(h *Host) {
 	if id := h.node.Cluster(); id.Heir() {
 		c.fail("cluster", "%s is in the empty cluster %s, though no operator has given up the old one", h.name, id)
 	}
+	if id, was := h.node.Cluster(), c.founders[h]; id != "" && was != "" && id != was {
+		c.fail("cluster", "%s has founded the cluster %s, though the servers of %s miss it", h.name, id, was)
+	}
 	c.checkPool(h, h.node.Members())
 	if _, term := h.node.Role(); h.stale != nil && term > h.stale.term+safety.RecoveryLeap {
 		c.fail("fencing", "%s was replaced, and has the term %d of its successor, which it can depose", h.name, term)

@@ -22,6 +22,7 @@ var clusterFaultKinds = []faultKind{
 	{"recover", 8 * second, 16 * second, (*nemesis).recoverCluster},
 	{"replace-quorum", 15 * second, 30 * second, (*nemesis).replaceQuorum},
 	{"no-volumes", 2 * second, 5 * second, (*nemesis).startWithoutVolumes},
+	{"lose-founder", 4 * second, 12 * second, (*nemesis).loseFounder},
 }
 
 // pair draws an agent of each cluster that runs, and knows its cluster.
@@ -220,6 +221,26 @@ func (n *nemesis) startWithoutVolumes(r *prng.Rand) string {
 		}
 	})
 	return "all servers"
+}
+
+// loseFounder takes a server's disk, and lets it return as one that was told to form a cluster alone. Some return only
+// after autopilot has removed them.
+func (n *nemesis) loseFounder(r *prng.Rand) string {
+	all := n.voters()
+	if len(all) < 3 {
+		return ""
+	}
+	h := all[r.IntN(len(all))]
+	if !n.w.leaderCanSpare(h) {
+		return ""
+	}
+	n.w.clusters().founders[h], h.unseeded = h.node.Cluster(), true
+	name := h.name
+	h.crash("lost its disk")
+	h.renew()
+	h.name = name
+	n.lasts(r, 50*ms, 20*second, h.restart)
+	return name
 }
 
 // recoverWith gives a stopped server another configuration.
