@@ -277,16 +277,14 @@ func (h *Host) boot() error {
 	h.input(n.Rejoin)
 	var seeds []netip.AddrPort
 	for _, o := range h.w.hosts {
-		if o != h && (o.server || h.w.Options.Servers == 0 && o.index < 3) {
+		if o != h && !h.unseeded && (o.server || h.w.Options.Servers == 0 && o.index < 3) {
 			seeds = append(seeds, netip.MustParseAddrPort(o.gossip))
 		}
 	}
 	if h.w.Options.Network.NoUDP && !h.server && h.epoch == 1 { // the other servers must hear of it without datagrams
 		seeds = seeds[h.index%len(seeds):][:1]
 	}
-	if !h.unseeded {
-		h.input(func() { h.join(seeds, h.node.Join) })
-	}
+	h.input(func() { h.join(seeds, h.node.Join) })
 	if wan := h.w.wanSeeds(h); len(wan) > 0 {
 		h.input(func() {
 			h.join(wan, func(seeds []netip.AddrPort, done func(swim.JoinResult)) {
