@@ -43,6 +43,7 @@ func (n *Node) refusesRequest(m *Message) bool {
 	if n.leader == m.From {
 		n.leader = ""
 		n.failAskedReads(ErrNoLeader)
+		n.awaitLeader()
 	}
 	return true
 }

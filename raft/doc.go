@@ -100,6 +100,21 @@
 // A leader sends nothing to a server that it has removed, not even the entry that removes it. So the removed server
 // still considers itself a member. It cannot disrupt the cluster, but the driver has to tell it to stop.
 //
+// # Disks that go back
+//
+// A server that is reverted to an image of its disk has forgotten votes and acknowledgements too. So servers tell each
+// other how far their disks have come. A server that is shown a committed entry which it has had, and now lacks, reports
+// the witness in Ready.Witness, and stores the admission [RolledBack]. From then on it responds as a server with an
+// empty disk does: the leader reports it in Ready.Lost, and it catches up after its demotion. The driver has three duties:
+//
+//   - Store [Node.Testimony] every few seconds, and pass it to New in InitialState.Testimony. Otherwise a witness
+//     forgets at each start what it knew.
+//   - Deliver [MsgWitness], and Message.Reached and Message.Disks of all messages.
+//   - If the same IDs can occur in two clusters, set Message.Cluster. A server of the other cluster would otherwise be
+//     taken for a witness.
+//
+// DESIGN.md lists the rollbacks that no server can notice.
+//
 // # Whole drivers
 //
 // This package's example runs in memory, and the example of concord/store/raftlog uses a disk. Package concord/replica

@@ -23,7 +23,7 @@ func (n *Node) MayForm(now time.Duration, may bool) {
 // blank tells whether this server has nothing on disk that its response to m could rest on. Its log is empty, its disk
 // went back, or the driver has found that the sender counts on the log of another machine.
 func (n *Node) blank(m *Message) bool {
-	return n.log.last() == 0 && !n.forming || n.rolledBack() && n.admission.leader != m.From || m.Lost
+	return n.log.last() == 0 && !n.forming || m.Lost || n.rolledBack() && n.admission.leader != m.From
 }
 
 // refuseAsLost answers a leader that counts on this voter although its log is gone. Entries that it had acknowledged
@@ -45,7 +45,7 @@ type admission struct {
 
 	leader   ID       // that has granted it; empty: none. Another one may lead another cluster.
 	position Position // of the last entry that was committed then
-	kept     uint64   // see dropUnsureEntries
+	dropped  uint64   // the first of the entries that dropUnsureEntries has left on the disk; 0: none
 }
 
 // awaitsAdmission asks the leader before an empty server takes entries or a snapshot, or makes the leader send them. If
@@ -68,12 +68,12 @@ func (n *Node) awaitsAdmission(m *Message) bool {
 
 // onAdmission takes the leader's answer. The rejection of the probe then makes it send the log from the beginning.
 func (n *Node) onAdmission(m *Message) {
-	if m.Reject || m.Voter || n.rolledBack() && n.installPending() {
+	if m.Reject || m.Voter || n.rolledBack() && !n.logRests() {
 		return
 	}
 	probe := n.admission.probe
 	// A leader answers reads only when it has committed an entry of its term, so the index is of that term.
-	n.admission = admission{leader: m.From, position: Position{Index: m.Index, Term: m.Term}}
+	n.admission = admission{leader: m.From, position: Position{Index: m.Index, Term: m.Term}, dropped: n.admission.dropped}
 	if n.rolledBack() {
 		n.dropUnsureEntries()
 	}
@@ -108,7 +108,7 @@ func (n *Node) admitLostEnd(lost Position) {
 // before it lost its disk, or the end of its log. It must not help such a log to win.
 // The position is void while its own log is empty: a crash has come between the two writes.
 func (n *Node) lacksAdmission(index, term uint64) bool {
-	return n.rolledBack() || n.log.last() > 0 && Position{Index: index, Term: term}.Before(n.hs.Admission)
+	return n.log.last() > 0 && Position{Index: index, Term: term}.Before(n.hs.Admission) || n.rolledBack()
 }
 
 // catchingUp tells whether that holds for this server's own log. It then does not campaign, whatever its configuration

@@ -17,6 +17,8 @@ type Observation struct {
 	Installing *SnapshotMeta
 	// Forming is the argument of the last call of MayForm.
 	Forming bool
+	// AdmittedBy is the leader that has last admitted the server since its start, or since it noticed a rollback.
+	AdmittedBy ID
 	// Pending has the Messages, AfterPersist and Reads that wait for the next call of Ready.
 	Pending Ready
 }
@@ -29,6 +31,8 @@ type Input struct {
 	Config  *Config
 	// Received is the argument of Step.
 	Received *Message
+	// Shown is the Reached of that message, also if the Node ignores the rest of it. It is zero for another cluster's.
+	Shown Position
 	// Persisted is the argument of Persisted.
 	Persisted uint64
 	// Taken is the result of Ready.
@@ -56,7 +60,7 @@ func (n *Node) finish(in Input) {
 }
 
 func (n *Node) observe(in Input) {
-	o := Observation{Input: in, Now: n.now, Status: n.status(), Node: n, Forming: n.forming,
+	o := Observation{Input: in, Now: n.now, Status: n.status(), Node: n, Forming: n.forming, AdmittedBy: n.admission.leader,
 		Pending: Ready{Messages: n.out.messages, AfterPersist: n.out.afterPersist, Reads: n.out.reads}}
 	o.LeaseUntil, _ = n.lease()
 	if n.replacingLog() {

@@ -132,7 +132,7 @@ func TestStatelessLeaderGivesOthersATurn(t *testing.T) {
 		s.askForState("b", 1)
 	}
 	require.Equal(t, raft.Follower, s.status().Role)
-	require.Greater(t, s.n.NextDeadline(), s.now+2*defaults.ElectionTimeout, "the others time out first")
+	require.Greater(t, s.status().ElectionDeadline, s.now+2*defaults.ElectionTimeout, "the others time out first")
 }
 
 func TestInstallOwn(t *testing.T) {

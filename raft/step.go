@@ -69,14 +69,15 @@ func (n *Node) Step(now time.Duration, m Message) {
 		n.garbage++
 		return
 	}
-	if n.hearWitness(&m); m.Type == MsgWitness || n.refusesRequest(&m) {
-		n.finish(Input{})
+	shown := n.hearWitness(&m)
+	if m.Type == MsgWitness || n.refusesRequest(&m) {
+		n.finish(Input{Shown: shown})
 		return
 	}
 	if n.agreeOnTerm(&m) {
 		dispatch[n.role][m.Type](n, &m)
 	}
-	n.finish(Input{Received: &m})
+	n.finish(Input{Received: &m, Shown: shown})
 }
 
 // agreeOnTerm compares terms before anything else: the higher term wins (section 5.1). It tells whether the message is

@@ -13,7 +13,7 @@ import (
 type Testimony struct {
 	// Cluster is the name of the cluster that the testimony is about. A recovery renames the cluster, and so voids it.
 	Cluster string
-	// Disks are ordered by ID, and must not be changed.
+	// Disks are ordered by ID, and must not be changed. A position is zero if nothing is known of that member.
 	Disks []Reach
 }
 
@@ -55,16 +55,17 @@ func (n *Node) witnessMembers() {
 		if f := n.follower(s.ID); f != nil {
 			index = f.Match
 		}
+		index = min(index, n.log.committed)
 		reach := Reach{ID: s.ID}
-		if term, known := n.log.term(min(index, n.log.committed)); known {
-			reach.Position = Position{Index: min(index, n.log.committed), Term: term}
+		if term, known := n.log.term(index); known {
+			reach.Position = Position{Index: index, Term: term}
 		}
 		disks = append(disks, reach)
 	}
 	n.witness(disks)
 }
 
-// witness takes a list of all members. A new leader may know less about some than this server.
+// witness takes a list of all members. A new leader may know less about some than this server, or nothing.
 func (n *Node) witness(disks []Reach) {
 	var room [16]Reach
 	merged := room[:0]
@@ -72,9 +73,7 @@ func (n *Node) witness(disks []Reach) {
 		if known := n.reachOf(reach.ID); reach.Before(known) {
 			reach.Position = known
 		}
-		if reach.Index > 0 {
-			merged = append(merged, reach)
-		}
+		merged = append(merged, reach)
 	}
 	if !slices.Equal(merged, n.witnessed) {
 		n.witnessed = slices.Clone(merged)
@@ -99,21 +98,28 @@ func (n *Node) awaitLeader() {
 
 func (n *Node) testify() {
 	for _, reach := range n.witnessed {
-		if reach.ID != n.cfg.ID {
+		if reach.ID != n.cfg.ID && reach.Index > 0 {
 			n.send(Message{Type: MsgWitness, To: reach.ID, Term: n.hs.Term})
 		}
 	}
 	n.awaitLeader()
 }
 
-// hearWitness comes before all else that a message causes, whatever its type and term.
-func (n *Node) hearWitness(m *Message) {
-	ofOtherCluster := m.Cluster != "" && m.Cluster != n.config().Cluster
-	if m.Reached.Index == 0 || !n.hasForgotten(m.Reached) || ofOtherCluster {
-		return
+// hearWitness comes before all else that a message causes, whatever its type and term. It returns the entry that the
+// message shows; zero: none, or one of another cluster.
+func (n *Node) hearWitness(m *Message) Position {
+	if m.Reached.Index == 0 || m.Cluster != "" && m.Cluster != n.config().Cluster {
+		return Position{}
 	}
+	if n.hasForgotten(m.Reached) {
+		n.beginRollback(Reach{ID: m.From, Position: m.Reached})
+	}
+	return m.Reached
+}
+
+func (n *Node) beginRollback(witness Reach) {
 	n.hs.Admission, n.admission = RolledBack, admission{}
-	n.out.witness = Reach{ID: m.From, Position: m.Reached}
+	n.out.witness = witness
 	if n.role != Follower {
 		n.becomeFollower(n.hs.Term, "")
 	}
@@ -121,29 +127,39 @@ func (n *Node) hearWitness(m *Message) {
 
 // hasForgotten tells whether this server lacks a committed entry that it has had, without knowing that.
 func (n *Node) hasForgotten(had Position) bool {
-	switch term, known := n.log.term(had.Index); {
+	switch {
 	case n.log.last() == 0 && !n.forming, !n.hs.Admission.Before(had):
 		return false
 	case n.role == Leader && had.Term == n.hs.Term:
 		return had.Index > n.log.committed // with its memory rolled back too, it appends other entries at the same places
 	default:
-		return had.Index > n.log.last() || known && term != had.Term
+		return had.Index >= n.log.base && !n.has(had.Index, had.Term)
 	}
 }
 
 func (n *Node) rolledBack() bool { return n.hs.Admission == RolledBack }
 
-// dropUnsureEntries follows the admission of a server that went back. If it has led since, an uncommitted entry may
-// differ from the leader's entry with the same index and term.
-func (n *Node) dropUnsureEntries() {
-	if n.admission.kept = n.log.committed; n.log.committed < n.log.last() {
-		n.truncate(n.log.committed + 1)
-	}
+// logRests tells whether no write or installation is under way. Until then a server that went back drops no entries,
+// because a response that waits for the disk may acknowledge them.
+func (n *Node) logRests() bool {
+	return n.log.stable == n.log.last() && len(n.out.writes) == 0 && !n.installPending()
 }
 
-// endRollback stores the admission once the leader's entries have replaced the dropped ones on the disk too.
+// dropUnsureEntries follows the admission of a server that went back. If it has led since, an uncommitted entry may
+// differ from the leader's entry with the same index and term. The first entry is the same in the whole cluster,
+// and stays so that the driver never takes the server for a new one.
+func (n *Node) dropUnsureEntries() {
+	if kept := max(n.log.committed, 1); kept < n.log.last() {
+		n.admission.dropped = kept + 1
+		n.truncate(n.admission.dropped)
+	}
+	n.endRollback()
+}
+
+// endRollback stores the admission once the leader's entries have replaced the dropped ones on the disk too. An empty
+// log would void the admission.
 func (n *Node) endRollback() {
-	if a := &n.admission; n.rolledBack() && a.leader != "" && n.log.stable > a.kept {
+	if a := &n.admission; n.rolledBack() && a.leader != "" && n.log.stable >= max(a.dropped, 1) {
 		n.hs.Admission = a.position
 	}
 }
