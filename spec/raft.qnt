@@ -1,5 +1,5 @@
 // Raft as Concord runs it: with pre-votes, leases, ReadIndex, nonvoters, snapshots, leadership transfer, lost disks,
-// and writes that become durable later.
+// disks that go back, and writes that become durable later.
 //
 // "Paper" is the extended Raft paper of 2014, by Ongaro and Ousterhout. "Thesis" is Ongaro's dissertation of the same
 // year. The word DEPARTURE marks each place where Concord differs from both. ../raft/DESIGN.md has the longer reasons.
@@ -24,6 +24,7 @@
 //     raft/leader.qnt      replication, commits, membership changes and transfers
 //     raft/follower.qnt    appends, snapshots, and the admission of an empty server
 //     raft/disk.qnt        writes, restarts and the state machine
+//     raft/witness.qnt     a server whose disk went back, and its witnesses
 //     raft/stateless.qnt   a server that has lost its state machine, and not its log
 //     raft/reads.qnt       ReadIndex and leases
 //     raft/report.qnt      what a real server must show after a step
@@ -46,6 +47,7 @@ module raft {
   import leader.* from "./raft/leader"
   import follower.* from "./raft/follower"
   import disk.* from "./raft/disk"
+  import witness.* from "./raft/witness"
   import stateless.* from "./raft/stateless"
   import reads.* from "./raft/reads"
   import report.* from "./raft/report"
@@ -57,6 +59,7 @@ module raft {
   export leader.*
   export follower.*
   export disk.*
+  export witness.*
   export stateless.*
   export reads.*
   export report.*

@@ -50,5 +50,11 @@ var Raft = Table{
 	}, {
 		Reason: "the wrong step damages the server's own state, and needs a lost state, which walks have only with -damage",
 		Rules:  strings.Fields(`has-state own-state-is-needed own-state-has-old-term state-fits-log`),
+	}, {
+		Reason: "it needs a disk that goes back, which walks have only with -damage",
+		Rules:  strings.Fields(`notices-rollback drops-unsure-entries rollback-is-repaired stays-rolled-back`),
+	}, {
+		Reason: "the harm is a false alarm, and each server of a walk checks for that",
+		Rules:  strings.Fields(`testifies-committed testifies-acknowledged`),
 	}},
 }

@@ -13,7 +13,7 @@ module disk {
   /// DEPARTURE: it may have made a promise just before it stopped, so it is bound for the length of one. The thesis
   /// does not say what a restart does to a lease.
   pure def restart(s: Server, now: int, disk: Disk, settings: Settings): Outcome = guarded(
-    [keepsTermAndVote(s, disk), keepsLog(s, disk), startsCommitted(s, disk)],
+    [keepsTermAndVote(s, disk), keepsLog(s, disk), startsCommitted(s, disk), staysRolledBack(s, disk)],
     val base = disk.log.base.index
     val bound = if (disk.term > 0 and settings.leaseTimeout > 0) now + settings.leaseTimeout else 0
     // To forget the position of its admission excuses nothing.
@@ -22,7 +22,8 @@ module disk {
       ...newServer(s.id), settings: settings, term: disk.term, vote: disk.vote, log: disk.log,
       commit: max(base, disk.commit), learned: max(base, disk.commit), earlierCommit: max(s.earlierCommit, s.commit),
       applied: base, stateless: disk.stateless, admittedAt: if (forgotten) s.admittedAt else disk.admittedAt,
-      disk: { term: disk.term, vote: disk.vote, last: disk.log.lastIndex() }, written: disk.log.lastIndex(),
+      disk: { term: disk.term, vote: disk.vote, last: disk.log.lastIndex(), rolledBack: disk.rolledBack },
+      written: disk.log.lastIndex(), rolledBack: disk.rolledBack,
       timerMayRestart: true, heardAt: now, lease: settings.leaseLength(),
       promise: { length: settings.leaseTimeout, until: bound, term: 0, sentAt: 0, unknownUntil: bound },
       questions: s.questions.keys().mapBy(_ => { number: 0, lease: false }),
@@ -38,7 +39,8 @@ module disk {
   pure def write(s: Server, disk: Disk): Outcome = guarded(
     [writesOwnState(s, disk)],
     val written = if (disk.log.terms == []) s.written else disk.log.lastIndex()
-    { ...s, written: written, writes: s.writes.append({ term: disk.term, vote: disk.vote, last: written }) })
+    val mark = { term: disk.term, vote: disk.vote, last: written, rolledBack: disk.rolledBack }
+    { ...s, written: written, writes: s.writes.append(mark) })
 
   /// The oldest write becomes durable, as a whole.
   pure def sync(s: Server): Outcome = guarded(
@@ -73,11 +75,17 @@ module disk {
       s.log.agrees(disk.log.upTo(disk.commit)),
     })
 
-  /// A server writes its term, its vote, and the entries of its log without a gap. (paper figure 2)
+  /// A server whose disk says that it is rolled back is so after a restart too.
+  /// A later write may have reached the disk although the server never learned of it.
+  pure def staysRolledBack(s: Server, disk: Disk): Rule = rule("stays-rolled-back",
+    s.disk.rolledBack implies disk.rolledBack or s.writes.select(w => not(w.rolledBack)) != [])
+
+  /// A server writes its term, its vote, whether it is rolled back, and the entries of its log without a gap.
+  /// (paper figure 2)
   pure def writesOwnState(s: Server, disk: Disk): Rule = rule("writes-own-state", and {
     disk.log.terms != [] implies
       disk.log.base.index <= s.written and disk.log.lastIndex() <= s.last() and s.log.agrees(disk.log),
-    s.settings.exact implies disk.term == s.term and disk.vote == s.vote,
+    s.settings.exact implies disk.term == s.term and disk.vote == s.vote and disk.rolledBack == s.rolledBack,
   })
 
   /// Only what was written becomes durable. (paper figure 2)

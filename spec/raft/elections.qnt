@@ -77,7 +77,8 @@ module elections {
   /// call it a voter, and in those it would stand for acknowledgements that it has forgotten.
   pure def caughtUp(s: Server): Rule = rule("caught-up", s.reachesAdmission(s.log.lastPoint()))
 
-  pure def reachesAdmission(s: Server, end: Point): bool = s.last() == 0 or end.asUpToDateAs(s.admittedAt)
+  pure def reachesAdmission(s: Server, end: Point): bool =
+    not(s.rolledBack) and (s.last() == 0 or end.asUpToDateAs(s.admittedAt))
 
   /// A server raises its term only with the pre-votes of a quorum, or when its leader asks it to. (thesis 9.6 and 3.10)
   pure def preVoteQuorum(s: Server, m: Message): Rule = rule("pre-vote-quorum",
@@ -127,12 +128,12 @@ module elections {
   pure def oneVotePerTerm(s: Server, m: Message): Rule = rule("one-vote-per-term",
     m.term > s.term or m.term == s.term and (s.vote == "" or s.vote == m.from))
 
-  /// A server that has lost its log does not vote, and takes entries only once it is no voter.
+  /// A server that has lost its log, or is rolled back, does not vote, and takes entries only once it is no voter.
   /// DEPARTURE: by thesis 3.8 it must return under a new identity, because it has forgotten its votes and
   /// acknowledgements. Here it keeps its name. A voter never has an empty log (promotes-with-log), so an empty server
   /// stays out of all quorums until a leader says that its vote has ended (names-voter).
   pure def diskNotLost(s: Server, m: Message): Rule = rule("disk-not-lost",
-    m.newcomer or not(m.lost) and (s.last() > 0 or s.forming))
+    m.newcomer or not(m.lost) and (s.last() > 0 or s.forming) and (s.rolledBack implies s.admitter == m.from))
 
   /// A server votes only for a candidate whose last entry has a higher term than its own, or the same and no lower
   /// index. (paper 5.4.1)

@@ -21,7 +21,8 @@ module follower {
 
   /// The server keeps the position of its admission when it takes its first entries or chunks. See caught-up.
   pure def beginLog(s: Server, m: Message): Server =
-    if (s.last() > 0 or m.log.lastIndex() == 0) s else { ...s, admittedAt: if (s.forming) NO_POINT else s.grantedAt }
+    if (s.last() > 0 or s.rolledBack or m.log.lastIndex() == 0) s
+    else { ...s, admittedAt: if (s.forming) NO_POINT else s.grantedAt }
 
   // Actions for entries.
 
@@ -90,7 +91,7 @@ module follower {
 
   // Rules for an empty server.
 
-  /// An empty server takes entries only from a leader that, confirmed since the server started, has called it no voter.
+  /// A server that is empty or rolled back takes entries only from a leader that, confirmed since, has called it no voter.
   pure def admittedFirst(s: Server, m: Message): Rule = rule("admitted-first", not(s.needsAdmission(m)))
 
   /// Only a follower is admitted, by the answer to its own question, and only if that calls it no voter.

@@ -10,6 +10,7 @@ module server {
   ///     Snapshot, SnapshotReply      InstallSnapshot, in figure 13
   ///     TimeoutNow                   thesis 3.10
   ///     ReadIndex, ReadIndexReply    thesis 6.4
+  ///     Witness                      only carries testimony: see witness.qnt
   type Message = {
     kind: str,
     from: str,
@@ -64,10 +65,10 @@ module server {
   pure def leaseLength(c: Settings): int = c.leaseTimeout * (100 - c.driftPercent) / 100
 
   /// The persistent state of figure 2, or a write of it. A write has the entries that replace those behind its base.
-  type Disk = { term: int, vote: str, log: Log, admittedAt: Point, commit: int, stateless: bool }
+  type Disk = { term: int, vote: str, log: Log, admittedAt: Point, commit: int, stateless: bool, rolledBack: bool }
 
   /// What the server knows of its disk at one moment: `last` is how much of its present log is there.
-  type Mark = { term: int, vote: str, last: int }
+  type Mark = { term: int, vote: str, last: int, rolledBack: bool }
 
   /// What a response echoes, for leases and reads.
   type Stamp = { sentAt: int, round: int }
@@ -155,6 +156,11 @@ module server {
     promise: Promise,
     heardAt: int,          // the time of the last reason to believe in a leader
 
+    // As a witness, and before one. See witness.qnt.
+    witnessed: str -> Point, // the newest that it has heard or told of each server
+    rolledBack: bool,      // it knows that its disk went back
+    dropped: int,          // the first of the entries that it has dropped for that reason; 0: none
+
     // As a leader.
     termStart: int,        // the index of this term's first entry; 0: the server has not led in this term
     peers: str -> Peer,
@@ -168,7 +174,7 @@ module server {
     questions: int -> Question, // by their IDs; a real server forgets them at a restart, the specification does not
   }
 
-  pure val NO_MARK: Mark = { term: 0, vote: "", last: 0 }
+  pure val NO_MARK: Mark = { term: 0, vote: "", last: 0, rolledBack: false }
   pure val NO_STAMP: Stamp = { sentAt: 0, round: 0 }
 
   /// A server that has never started. Its first action is restart.
@@ -180,6 +186,7 @@ module server {
     matched: 0, asked: NO_STAMP, learned: 0, offers: [], installing: NO_POINT,
     admission: 0, admitter: "", grantedAt: NO_POINT, admittedAt: NO_POINT,
     heardAt: 0, promise: { length: 0, until: 0, term: 0, sentAt: 0, unknownUntil: 0 },
+    witnessed: Map(), rolledBack: false, dropped: 0,
     termStart: 0, peers: Map(), graceEnds: 0, round: 0, lease: 0, leaseFrom: 0, handingOver: false,
     reads: [], questions: Map(),
   }
@@ -230,7 +237,7 @@ module server {
     at > 0 and at <= s.commit
 
   pure def needsAdmission(s: Server, m: Message): bool =
-    s.last() == 0 and not(s.forming) and s.admitter != m.from and m.log.lastIndex() > 0
+    s.admitter != m.from and (s.rolledBack or s.last() == 0 and not(s.forming) and m.log.lastIndex() > 0)
 
   /// A stateless server neither applies entries nor sends a snapshot. See stateless.qnt.
   pure def hasState(s: Server): Rule = rule("has-state", not(s.stateless))

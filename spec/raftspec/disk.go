@@ -5,7 +5,8 @@ import "slices"
 // The disk and the state machine. In the paper a write is durable at once. Here it begins, and becomes durable later.
 
 // restart starts a server from its Disk. What lies before the log there is applied.
-var restart = &action{Name: "restart", Guards: guards{keepsTermAndVote, keepsLog, startsCommitted}, Effect: start}
+var restart = &action{Name: "restart", Guards: guards{keepsTermAndVote, keepsLog, startsCommitted, staysRolledBack},
+	Effect: start}
 
 func start(s *Server, a *Args) {
 	d, c := a.Disk, a.Settings
@@ -18,7 +19,8 @@ func start(s *Server, a *Args) {
 	}
 	commit := max(base, d.Commit)
 	*s = Server{id: s.id, settings: *c, questions: s.questions, role: Follower, term: d.Term, vote: d.Vote,
-		log: d.Log.clone(), commit: commit, learned: commit, applied: base, disk: mark{d.Term, d.Vote, last}, written: last,
+		log: d.Log.clone(), commit: commit, learned: commit, applied: base, written: last,
+		disk: mark{d.Term, d.Vote, last, d.RolledBack}, rolledBack: d.RolledBack,
 		timerRestart: mayRestart, heardAt: a.Now, lease: leaseOf(c), promise: promise{length: c.LeaseTimeout},
 		admittedAt: admittedAt, earlierCommit: max(s.earlierCommit, s.commit), stateless: d.Stateless}
 	if d.Term > 0 && c.LeaseTimeout > 0 { // it may have made a promise just before it stopped
@@ -36,7 +38,7 @@ var write = &action{Name: "write", Guards: guards{writesOwnState}, Effect: func(
 	if d := a.Disk; len(d.Log.Runs) > 0 {
 		s.written = d.Log.Last().Index
 	}
-	s.writes = append(s.writes, mark{a.Disk.Term, a.Disk.Vote, s.written})
+	s.writes = append(s.writes, mark{a.Disk.Term, a.Disk.Vote, s.written, a.Disk.RolledBack})
 }}
 
 // sync makes the oldest write durable.
@@ -73,12 +75,12 @@ var startsCommitted = rule("starts-committed", safety, "thesis 3.8",
 	})
 
 var writesOwnState = rule("writes-own-state", safety, "paper figure 2",
-	"A server writes its term, its vote, and the entries of its log without a gap.",
+	"A server writes its term, its vote, whether it is rolled back, and the entries of its log without a gap.",
 	func(s *Server, a *Args) bool {
 		d := a.Disk
 		entries := len(d.Log.Runs) == 0 ||
 			d.Log.Base.Index <= s.written && d.Log.Last().Index <= s.last() && s.log.conflict(&d.Log) == 0
-		return entries && (!s.settings.Exact || d.Term == s.term && d.Vote == s.vote)
+		return entries && (!s.settings.Exact || d.Term == s.term && d.Vote == s.vote && d.RolledBack == s.rolledBack)
 	})
 
 var syncFollowsWrite = rule("sync-follows-write", safety, "paper figure 2", "Only what was written becomes durable.",

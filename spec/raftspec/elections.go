@@ -74,7 +74,7 @@ var candidateCaughtUp = routine("candidate-caught-up", safety, "thesis 3.8",
 	func(s *Server, a *Args) bool { return s.reachesAdmission(a.Message.Log.Base) })
 
 func (s *Server) reachesAdmission(last Point) bool {
-	return s.last() == 0 || last.asUpToDateAs(s.admittedAt)
+	return !s.rolledBack && (s.last() == 0 || last.asUpToDateAs(s.admittedAt))
 }
 
 func (p Point) asUpToDateAs(q Point) bool {
@@ -121,9 +121,10 @@ var oneVotePerTerm = routine("one-vote-per-term", safety, "paper 5.2",
 	})
 
 var diskNotLost = routine("disk-not-lost", safety, "thesis 3.8",
-	"A server that has lost its log does not vote, and takes entries only once it is no voter.",
+	"A server that has lost its log, or is rolled back, does not vote, and takes entries only once it is no voter.",
 	func(s *Server, a *Args) bool {
-		return a.Message.Newcomer || !a.Message.Lost && (s.last() > 0 || s.forming)
+		m := a.Message
+		return m.Newcomer || !m.Lost && (s.last() > 0 || s.forming) && (!s.rolledBack || s.admitter == m.From)
 	})
 
 var logUpToDate = routine("log-up-to-date", safety, "paper 5.4.1",

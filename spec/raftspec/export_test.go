@@ -12,7 +12,9 @@ func (s *Server) Role() Role { return s.role }
 // InQuint returns a copy of the state, with the fields of the type Server in ../raft/server.qnt.
 func (s *Server) InQuint() quinttest.Record {
 	type record = quinttest.Record
-	markOf := func(m mark) record { return record{"term": m.term, "vote": m.vote, "last": m.last} }
+	markOf := func(m mark) record {
+		return record{"term": m.term, "vote": m.vote, "last": m.last, "rolledBack": m.rolledBack}
+	}
 	var writes, offers, reads []record
 	for _, w := range s.writes {
 		writes = append(writes, markOf(w))
@@ -31,6 +33,10 @@ func (s *Server) InQuint() quinttest.Record {
 	for id, q := range s.questions {
 		questions[id] = record{"number": q.number, "lease": q.lease}
 	}
+	witnessed := map[string]Point{}
+	for _, r := range s.witnessed {
+		witnessed[r.Server] = r.Entry
+	}
 	p := s.promise
 	return record{
 		"id": s.id, "settings": s.settings, "role": s.role, "term": s.term, "vote": s.vote, "leader": s.leader,
@@ -46,5 +52,6 @@ func (s *Server) InQuint() quinttest.Record {
 		"termStart": s.termStart, "peers": peers, "graceEnds": s.graceEnds, "round": s.round, "lease": s.lease,
 		"handingOver": s.handingOver, "orderedBefore": s.orderedBefore, "countedOn": s.countedOn,
 		"leaseFrom": s.leaseFrom, "reads": reads, "questions": questions,
+		"witnessed": witnessed, "rolledBack": s.rolledBack, "dropped": s.dropped,
 	}
 }

@@ -31,7 +31,7 @@ var admit = &action{Name: "admit", Guards: guards{currentTerm, admittedAsNewcome
 // beginLog keeps the position of the admission when an empty server takes its first entries or chunks.
 func (s *Server) beginLog(m *Message) {
 	switch {
-	case s.last() > 0 || m.Log.Last().Index == 0:
+	case s.last() > 0 || s.rolledBack || m.Log.Last().Index == 0:
 	case s.forming:
 		s.admittedAt = Point{}
 	default:
@@ -82,9 +82,10 @@ var fromLeader = rule("from-leader", safety, "paper 5.3",
 	func(s *Server, a *Args) bool { return s.role == Follower && s.leader == a.Message.From })
 
 var admittedFirst = routine("admitted-first", safety, "thesis 3.8",
-	"An empty server takes entries only from a leader that, confirmed since the server started, has called it no voter.",
+	"A server that is empty or rolled back takes entries only from a leader that, confirmed since, has called it no voter.",
 	func(s *Server, a *Args) bool {
-		return s.last() > 0 || s.forming || s.admitter == a.Message.From || a.Message.Log.Last().Index == 0
+		needless := s.last() > 0 || s.forming || a.Message.Log.Last().Index == 0
+		return s.admitter == a.Message.From || needless && !s.rolledBack
 	})
 
 var admittedAsNewcomer = rule("admitted-as-newcomer", safety, "thesis 3.8",

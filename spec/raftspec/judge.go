@@ -3,8 +3,8 @@
 // Each rule needs only what the server itself has received, written and sent. So a judge needs no view of the cluster,
 // and does not trust other servers: a server that acts rightly on a wrong message is right.
 //
-// The actions are in terms.go, elections.go, follower.go, leader.go, reads.go, disk.go, stateless.go and report.go.
-// This file and judge_input.go find the actions that explain a Step.
+// The actions are in terms.go, elections.go, follower.go, leader.go, reads.go, disk.go, stateless.go, witness.go and
+// report.go. This file and judge_input.go find the actions that explain a Step.
 package raftspec
 
 import (
@@ -21,6 +21,7 @@ var Actions = []*spec.Action[Server, Args]{
 	countVote, lead, propose, change, replicate, sendSnapshot, handOver, countResponse, lowerMatch, commit, keepLeading,
 	askAdmission, admit, sendReadIndex, appendEntries, rejectEntries,
 	acknowledge, learnCommit, receiveSnapshot, beginInstall, abandonInstall, install,
+	hearTestimony, testify, noticeRollback, passWitness, readmit, endRollback,
 	pauseState, resumeState, offerOwn, installState,
 	beginRead, confirmRead, askLeader, takeReadIndex, answerRead, failRead, holdLease, jumpClock, retime, report, wait,
 }
@@ -56,6 +57,9 @@ func (j *Judge) Judge(step *Step) *spec.Violation {
 		j.elections()
 		j.leadership()
 		j.snapshots()
+		if j.server.rolledBack && !step.State.RolledBack {
+			j.take(endRollback, Args{})
+		}
 	}
 	j.confirmReads()
 	j.outputs()
@@ -189,6 +193,11 @@ func (j *Judge) outputs() {
 	if step.Written != nil {
 		j.take(write, Args{Disk: step.Written})
 	}
+	for _, r := range step.Told {
+		if !j.server.knows(r) {
+			j.take(testify, Args{Reach: r})
+		}
+	}
 	for i := range step.Sent {
 		j.send(&step.Sent[i])
 	}
@@ -231,7 +240,8 @@ func (j *Judge) send(m *Message) {
 		j.take(acknowledge, a)
 	case m.Type == TimeoutNow:
 		j.take(handOver, a)
-	case m.Type == ReadIndex && j.step.Received != nil && j.step.Received.Type != ReadIndexReply && s.last() == 0:
+	case m.Type == ReadIndex && j.step.Received != nil && j.step.Received.Type != ReadIndexReply &&
+		(s.last() == 0 || s.rolledBack):
 		j.take(askAdmission, a)
 	case m.Type == ReadIndex:
 		j.take(askLeader, a)

@@ -23,6 +23,7 @@ func (j *Judge) input() (news bool) {
 		j.take(beginRead, Args{Read: *step.Began})
 	}
 	j.stateMachine()
+	j.witnesses()
 	m := step.Received
 	if m == nil {
 		j.lowerMatches()
@@ -32,6 +33,21 @@ func (j *Judge) input() (news bool) {
 	j.receive(m)
 	j.lowerMatches()
 	return j.server.peer(m.From).match > before
+}
+
+// witnesses explains what a server has made of testimony.
+func (j *Judge) witnesses() {
+	s, step := &j.server, j.step
+	for _, r := range step.Heard {
+		if !s.knows(r) {
+			j.take(hearTestimony, Args{Reach: r})
+		}
+	}
+	if step.State != nil && step.State.RolledBack && !s.rolledBack {
+		j.take(noticeRollback, Args{Point: step.Shown})
+	} else if step.Shown.Index > 0 {
+		j.take(passWitness, Args{Point: step.Shown})
+	}
 }
 
 // stateMachine explains what the driver has done to it, apart from applying entries.
@@ -82,7 +98,9 @@ func (j *Judge) receive(m *Message) {
 			j.take(beginRead, Args{Read: Read{From: m.From, ID: m.ReadID, Lease: m.Lease}})
 		}
 	case ReadIndexReply:
-		if s.admission != 0 {
+		if s.rolledBack && st.Admitter != s.admitter {
+			j.take(readmit, Args{Message: m, Index: st.Log.Last().Index})
+		} else if s.admission != 0 && !s.rolledBack {
 			j.learn(admit, a)
 		}
 		for i := 0; i < len(s.reads) && !m.Reject; i++ {

@@ -48,6 +48,11 @@ type Server struct {
 	promise    promise
 	heardAt    time.Duration // of the last reason to believe in a leader
 
+	// As a witness, and before one.
+	witnessed  []Reach // the newest that it has heard or told of each server, ordered by the servers
+	rolledBack bool    // it knows that its disk went back
+	dropped    uint64  // the first of the entries that it has dropped for that reason; 0: none
+
 	// As a leader.
 	termStart   uint64        // the index of this term's first entry; 0: the server has not led in this term
 	peers       []peer        // ordered by ID
@@ -70,6 +75,8 @@ type mark struct {
 	term uint64
 	vote string
 	last uint64
+
+	rolledBack bool
 }
 
 // stamp is what a response echoes, for leases and reads.
@@ -142,6 +149,7 @@ type Args struct {
 	Settings *Settings
 	Read     Read
 	Match    Match
+	Reach    Reach
 	State    *State
 	// News says that a write has become durable or a match has risen, so that the leader had to look for a commit.
 	News bool

@@ -35,6 +35,7 @@ const (
 	TimeoutNow     Type = "TimeoutNow"
 	ReadIndex      Type = "ReadIndex"
 	ReadIndexReply Type = "ReadIndexReply"
+	Witness        Type = "Witness"
 )
 
 // Message has what the rules need to know of a message.
@@ -110,6 +111,16 @@ type State struct {
 	Forming bool
 	// Stateless says that it applies no entries until it has a snapshot.
 	Stateless bool
+	// RolledBack says that its disk went back, and that it has yet to store an admission. Admitter is the leader that has
+	// last admitted it since; empty: none, or unknown.
+	RolledBack bool
+	Admitter   string
+}
+
+// Reach says that a server has had a committed entry on its disk.
+type Reach struct {
+	Server string
+	Entry  Point
 }
 
 // Match is the last entry that a follower has in common with its leader.
@@ -130,6 +141,8 @@ type Disk struct {
 	Commit uint64
 	// Stateless, at a start, says that the state machine is lost.
 	Stateless bool
+	// RolledBack says that the disk went back, and has no admission since.
+	RolledBack bool
 }
 
 // Read is a linearizable read, or its answer.
@@ -167,6 +180,12 @@ type Step struct {
 	// Received is a message, and Response how the server has responded.
 	Received *Message
 	Response Response
+	// Shown is an entry that this server's disk has had, by the word of a message; zero: none. The server need not have
+	// Received that message.
+	Shown Point
+	// Heard is the testimony in the message that was Received, or the stored one at a start. Told is all that the server
+	// testifies in the messages of this step.
+	Heard, Told []Reach
 	// Synced is how many of the oldest writes have become durable.
 	Synced int
 	// Began is a read that begins.
