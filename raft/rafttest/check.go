@@ -87,6 +87,9 @@ func (s *Server) watch(rd *raft.Ready) {
 	} else if s.role.Role == raft.Leader && len(rd.Entries) > 0 && rd.Entries[0].Index <= s.written {
 		invariant.Check(false, "Leader Append-Only: %s overwrites its log from %d", s.ID, rd.Entries[0].Index)
 	}
+	if w := &rd.Witness; w.ID != "" && !s.past.forgot {
+		invariant.Check(false, "No False Alarm: %s has forgotten nothing, but %s shows it %d/%d", s.ID, w.ID, w.Index, w.Term)
+	}
 	if k := len(rd.Entries); k > 0 {
 		s.written = rd.Entries[k-1].Index
 	}
@@ -106,7 +109,7 @@ func (s *Server) watch(rd *raft.Ready) {
 
 // Check returns an error if the servers violate a safety property of figure 3 of the Raft paper, or if a lease would
 // allow a stale read. views[i] is the View of the server ids[i]. Each Server checks the remaining properties by itself:
-// Leader Append-Only, and that the results of ReadIndex are not stale.
+// Leader Append-Only, that the results of ReadIndex are not stale, and that no rollback is noticed without a cause.
 func Check(ids []raft.ID, views []*View) error {
 	oneClock := !slices.ContainsFunc(views, func(v *View) bool { return v.Ahead })
 	for i, a := range views {

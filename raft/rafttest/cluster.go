@@ -70,17 +70,23 @@ func (c *Cluster) Add(id raft.ID, st raft.InitialState) *Server {
 		base: st.Snapshot, stateless: st.Stateless,
 		state: state{index: st.Applied, term: st.AppliedTerm, config: st.Config, configIndex: st.ConfigIndex},
 	}}
-	if !c.Unjudged {
-		s.Judge = NewJudge(id)
-		s.Judge.Tally, s.Judge.Waived = c.Tally, c.Waived
-		s.Judge.Excused = func(v *spec.Violation) { c.observe(Event{Kind: Excused, Server: s, Text: v.Error(), Err: v}) }
-	}
+	s.disk.testimony, s.Judge = st.Testimony, c.newJudge(s)
 	i, _ := slices.BinarySearchFunc(c.Servers, id, func(s *Server, id raft.ID) int {
 		return compare(s.ID, id)
 	})
 	c.Servers = slices.Insert(c.Servers, i, s)
 	s.Start()
 	return s
+}
+
+func (c *Cluster) newJudge(s *Server) *Judge {
+	if c.Unjudged {
+		return nil
+	}
+	j := NewJudge(s.ID)
+	j.Tally, j.Waived = c.Tally, c.Waived
+	j.Excused = func(v *spec.Violation) { c.observe(Event{Kind: Excused, Server: s, Text: v.Error(), Err: v}) }
+	return j
 }
 
 func compare(a, b raft.ID) int {

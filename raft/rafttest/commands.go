@@ -12,13 +12,21 @@ import (
 )
 
 func timeout(in *Interpreter, _ *command, s *Server) error {
-	in.c.Now = max(in.c.Now, s.Node.NextDeadline()-s.ahead)
+	in.c.Now = max(in.c.Now, s.nextTimeout()-s.ahead)
 	s.Tick()
 	return nil
 }
 
+// nextTimeout is the server's next deadline, but skips the testimonies that precede an election timeout.
+func (s *Server) nextTimeout() time.Duration {
+	if st := s.Node.Status(); st.Leader == "" && st.ElectionDeadline != tick.Never {
+		return st.ElectionDeadline
+	}
+	return s.Node.NextDeadline()
+}
+
 func wake(_ *Interpreter, _ *command, s *Server) error {
-	if at := s.Node.NextDeadline(); at != tick.Never {
+	if at := s.nextTimeout(); at != tick.Never {
 		s.ahead += max(0, at-s.Now())
 		s.Tick()
 	}
@@ -270,6 +278,9 @@ func status(in *Interpreter, _ *command) error {
 		if st.Stateless {
 			in.printf("%s is stateless", s.ID)
 		}
+		if st.RolledBack {
+			in.printf("%s is rolled back", s.ID)
+		}
 		if st.CatchUpTo > 0 {
 			in.printf("%s has yet to catch up to %d", s.ID, st.CatchUpTo)
 		}
@@ -305,7 +316,7 @@ func step(in *Interpreter, c *command, s *Server) error {
 		PrevIndex: num("prev"), PrevTerm: num("prev-term"), Commit: num("commit"), Match: num("match"),
 		Transfer: c.opts["transfer"] != "", Reject: c.opts["reject"] != "", SentAt: time.Duration(num("sent")),
 	}
-	for t := raft.MsgPreVote; t <= raft.MsgReadIndexReply; t++ {
+	for t := raft.MsgPreVote; t <= raft.MsgWitness; t++ {
 		if t.String() == c.opts["type"] {
 			m.Type = t
 		}

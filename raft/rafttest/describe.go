@@ -39,6 +39,8 @@ func Describe(m *raft.Message) string {
 		}
 	case raft.MsgReadIndexReply:
 		put("id=%d index=%d", m.ReadID, m.Index)
+	case raft.MsgWitness:
+		put("reached=%d/%d", m.Reached.Index, m.Reached.Term)
 	}
 	if m.Round > 0 {
 		put("round=%d", m.Round)
@@ -77,6 +79,8 @@ func describeWrite(rd *raft.Ready, before raft.HardState) string {
 	var b strings.Builder
 	if hs := rd.HardState; hs != nil && (hs.Term != before.Term || hs.VotedFor != before.VotedFor) {
 		fmt.Fprintf(&b, " term=%d vote=%s", hs.Term, orNone(hs.VotedFor))
+	} else if hs != nil && len(rd.Entries) == 0 && hs.Admission == raft.RolledBack {
+		b.WriteString(" rolled-back")
 	} else if hs != nil && len(rd.Entries) == 0 {
 		fmt.Fprintf(&b, " admission=%d/%d", hs.Admission.Index, hs.Admission.Term)
 	}

@@ -246,6 +246,12 @@ var commands = map[string]func(*Interpreter, *command) error{
 	"pause":       on(setPaused),  // pause a: it applies nothing, and asks for a snapshot
 	"resume":      on(setPaused),  // resume a
 	"write-chunk": on(writeChunk), // write-chunk a: as write, for the chunk of a snapshot
+
+	"store-testimony": on(storeTestimony), // store-testimony a: for its next start
+	"image":           on(takeImage),      // image a: of its disks
+	"revert":          on(fromImage),      // revert a: it crashes, and its disks go back to the image
+	"copy":            on(fromImage),      // copy a: a second machine starts from the image, and takes its place
+	"swap":            on(swap),           // swap a: the machine that has waited takes the place of the other
 }
 
 func setConfig(in *Interpreter, c *command) error {

@@ -61,7 +61,8 @@ func (j *Judge) Observe(o raft.Observation) {
 	}
 	step := &j.room.step
 	*step = raftspec.Step{Now: o.Now, AskedToChange: o.ProposedChange, ClockJumped: o.ClockJumped, Ticked: o.Ticked,
-		Sent: step.Sent[:0], Answered: step.Answered[:0]}
+		Sent: step.Sent[:0], Answered: step.Answered[:0], Shown: raftspec.Point(o.Shown), Heard: step.Heard[:0],
+		Told: step.Told[:0]}
 	j.input(step, &o)
 	j.outputs(step, &o)
 	step.State = j.state(&o)
@@ -86,11 +87,11 @@ func (j *Judge) input(step *raftspec.Step, o *raft.Observation) {
 	switch {
 	case o.Started != nil:
 		step.Started, step.NewDisk = diskOf(o.Started), j.newDisk
-		step.Started.Commit = o.Status.CommitIndex
+		step.Started.Commit, step.Heard = o.Status.CommitIndex, addReaches(step.Heard, o.Started.Testimony.Disks...)
 		j.unsafe, j.newDisk = o.Config.Without&raft.OwnTermCommit != 0, false
 		j.written, j.writes, j.commit, j.seen = o.Started.HardState, nil, o.Started.Applied, pending{}
 	case o.Received != nil:
-		j.room.received = messageOf(o.Received)
+		j.room.received, step.Heard = messageOf(o.Received), addReaches(step.Heard, o.Received.Disks...)
 		step.Received, step.Response = &j.room.received, j.response(o)
 	case o.Stateless != nil:
 		step.Paused, step.Resumed = *o.Stateless, !*o.Stateless
@@ -143,7 +144,8 @@ func (j *Judge) outputs(step *raftspec.Step, o *raft.Observation) {
 		j.taken(step, out)
 	}
 	for i := range out.Messages[j.seen.messages:] {
-		step.Sent = append(step.Sent, messageOf(&out.Messages[j.seen.messages+i]))
+		m := &out.Messages[j.seen.messages+i]
+		step.Sent, step.Told = append(step.Sent, messageOf(m)), addTold(step.Told, m)
 	}
 	for _, r := range out.Reads[j.seen.reads:] {
 		step.Answered = append(step.Answered, raftspec.Read{ID: r.ID, Index: r.Index, Failed: r.Err != nil})
@@ -157,7 +159,8 @@ func (j *Judge) taken(step *raftspec.Step, rd *raft.Ready) {
 		j.written = *rd.HardState
 	}
 	if rd.HardState != nil || len(rd.Entries) > 0 {
-		step.Written = &raftspec.Disk{Term: j.written.Term, Vote: string(j.written.VotedFor), Log: entriesOf(rd.Entries)}
+		step.Written = &raftspec.Disk{Term: j.written.Term, Vote: string(j.written.VotedFor), Log: entriesOf(rd.Entries),
+			RolledBack: j.written.Admission == raft.RolledBack}
 		j.writes = append(j.writes, heldWrite{id: rd.ID})
 	}
 	queue := &step.Sent
@@ -165,7 +168,7 @@ func (j *Judge) taken(step *raftspec.Step, rd *raft.Ready) {
 		queue = &j.writes[k-1].messages
 	}
 	for i := range rd.AfterPersist {
-		*queue = append(*queue, messageOf(&rd.AfterPersist[i]))
+		*queue, step.Told = append(*queue, messageOf(&rd.AfterPersist[i])), addTold(step.Told, &rd.AfterPersist[i])
 	}
 	if len(rd.Committed) > 0 {
 		step.Applied = new(entriesOf(rd.Committed))
@@ -181,7 +184,8 @@ func (j *Judge) state(o *raft.Observation) *raftspec.State {
 	*s = raftspec.State{Role: roles[st.Role], Term: st.Term, Vote: string(st.VotedFor), Leader: string(st.Leader),
 		Log: raftspec.Log{Runs: s.Log.Runs[:0], Configs: configs}, Commit: st.CommitIndex, Durable: st.StableIndex,
 		Votes: names(st.Votes), Matches: s.Matches[:0], LeaseUntil: o.LeaseUntil, Timer: st.ElectionDeadline,
-		HandingOver: st.TransferTo != "", Forming: o.Forming, Stateless: st.Stateless}
+		HandingOver: st.TransferTo != "", Forming: o.Forming, Stateless: st.Stateless, RolledBack: st.RolledBack,
+		Admitter: string(o.AdmittedBy)}
 	if o.Installing != nil {
 		s.Installing = raftspec.Point{Index: o.Installing.Index, Term: o.Installing.Term}
 	}

@@ -16,7 +16,7 @@ var messageTypes = [...]raftspec.Type{
 	raft.MsgAppend: raftspec.Append, raft.MsgAppendReply: raftspec.AppendReply,
 	raft.MsgSnapshot: raftspec.Snapshot, raft.MsgSnapshotReply: raftspec.SnapshotReply,
 	raft.MsgReadIndex: raftspec.ReadIndex, raft.MsgReadIndexReply: raftspec.ReadIndexReply,
-	raft.MsgTimeoutNow: raftspec.TimeoutNow,
+	raft.MsgTimeoutNow: raftspec.TimeoutNow, raft.MsgWitness: raftspec.Witness,
 }
 
 // typeOf gives a type that a variant has added its own name. The specification has no rule for such a message.
@@ -44,6 +44,7 @@ func settingsOf(c *raft.Config) *raftspec.Settings {
 func diskOf(st *raft.InitialState) *raftspec.Disk {
 	d := &raftspec.Disk{Term: st.HardState.Term, Vote: string(st.HardState.VotedFor),
 		AdmittedAt: raftspec.Point(st.HardState.Admission), Stateless: st.Stateless,
+		RolledBack: st.HardState.Admission == raft.RolledBack,
 		Log: snapshotOf(&raft.SnapshotMeta{Index: st.Applied, Term: st.AppliedTerm, Config: st.Config,
 			ConfigIndex: st.ConfigIndex})}
 	addEntries(&d.Log, st.Entries)
@@ -66,6 +67,21 @@ func messageOf(m *raft.Message) raftspec.Message {
 		out.Index, out.Newcomer = m.Index, !m.Voter
 	}
 	return out
+}
+
+// addReaches appends a testimony.
+func addReaches(list []raftspec.Reach, disks ...raft.Reach) []raftspec.Reach {
+	for _, r := range disks {
+		if r.Index > 0 {
+			list = append(list, raftspec.Reach{Server: string(r.ID), Entry: raftspec.Point(r.Position)})
+		}
+	}
+	return list
+}
+
+// addTold appends all that a message testifies.
+func addTold(list []raftspec.Reach, m *raft.Message) []raftspec.Reach {
+	return addReaches(addReaches(list, m.Disks...), raft.Reach{ID: m.To, Position: m.Reached})
 }
 
 func snapshotOf(meta *raft.SnapshotMeta) raftspec.Log {

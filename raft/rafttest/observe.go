@@ -23,7 +23,7 @@ const (
 	Violated                       // the interpreter has found the violation in Text
 	Excused                        // Server has taken the wrong step in Text, and goes on because a rule is switched off
 	Stepped                        // the Node of Server has taken the input in Observation
-	Wiped                          // the disks of Server are replaced by empty ones
+	Wiped                          // the disks of Server are replaced by empty ones, or by an image
 )
 
 // Event is the argument of Cluster.Observe.

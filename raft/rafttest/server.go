@@ -42,6 +42,8 @@ type Server struct {
 	written uint64            // the last index that was handed out to be written
 	after   map[uint64]uint64 // for reads under way: an index that was committed when they began
 	past    past
+	image   *disk   // see TakeImage
+	twin    *Server // the other machine with this ID: see Copy
 
 	writes     []raft.Ready
 	applies    []raft.Entry
@@ -58,6 +60,8 @@ type disk struct {
 	state   state
 	commit  uint64        // see StoreCommit
 	lost    raft.Position // see LoseTail
+
+	testimony raft.Testimony // see StoreTestimony
 
 	base      raft.SnapshotMeta // of the entries before first
 	stateless bool              // the state is lost, and only names the base
@@ -92,6 +96,7 @@ func (s *Server) Start() {
 		HardState: s.disk.hs, Applied: s.disk.state.index, AppliedTerm: s.disk.state.term,
 		Config: s.disk.state.config, ConfigIndex: s.disk.state.configIndex, FirstIndex: s.disk.first,
 		Receiving: s.disk.receiving, Stateless: s.disk.stateless, Committed: s.disk.commit, Lost: s.disk.lost,
+		Testimony: s.disk.testimony,
 	}
 	if behind := st.Applied + 1; behind >= s.disk.first {
 		if skip := behind - s.disk.first; skip < uint64(len(s.disk.entries)) {
@@ -138,7 +143,11 @@ func (s *Server) Crash(durable int) {
 // Wipe crashes the server and replaces its disks by empty ones.
 func (s *Server) Wipe() {
 	s.Crash(0)
-	s.disk, s.live = disk{first: 1}, state{}
+	s.replaceDisk(disk{first: 1})
+}
+
+func (s *Server) replaceDisk(d disk) {
+	s.disk, s.live, s.past.forgot = d, d.state, true
 	s.c.observe(Event{Kind: Wiped, Server: s})
 	if s.Judge != nil {
 		s.Judge.ReplaceDisk()
@@ -180,6 +189,9 @@ func (s *Server) drain() {
 		}
 		for _, id := range rd.Lost {
 			s.c.trace("lost     %s has lost its log", id)
+		}
+		if w := rd.Witness; w.ID != "" {
+			s.c.trace("witness  %s shows that %s has had %d/%d", w.ID, s.ID, w.Index, w.Term)
 		}
 		if rd.DroppedFrom != 0 {
 			s.c.trace("dropped  %s from=%d", s.ID, rd.DroppedFrom)

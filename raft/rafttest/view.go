@@ -53,6 +53,7 @@ func (l Log) at(index uint64) (Entry, bool) {
 type past struct {
 	led       []uint64
 	committed []Commit
+	forgot    bool // it has lost its disk, or has run from an image
 }
 
 // View returns the server as its Readys have shown it.

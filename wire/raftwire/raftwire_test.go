@@ -22,6 +22,22 @@ func Example() {
 	// true
 }
 
+func TestTestimony(t *testing.T) {
+	t.Parallel()
+	had := raft.Position{Index: 300, Term: 2}
+	for _, m := range []raft.Message{
+		{Type: raft.MsgWitness, From: "a", To: "b", Reached: had},
+		{Type: raft.MsgAppend, From: "a", To: "b", Disks: []raft.Reach{{ID: "a", Position: had}, {ID: "b"}}},
+	} {
+		p := Append(nil, &m)
+		decoded, err := Decode(p)
+		require.NoError(t, err)
+		require.Equal(t, m, decoded)
+		_, err = Decode(p[:len(p)-1])
+		require.Error(t, err)
+	}
+}
+
 // The tests of package wire cover whole messages. This one adds an unknown field to the records inside.
 func TestOfLaterReleases(t *testing.T) {
 	t.Parallel()
