@@ -12,6 +12,7 @@ var damaging = []kind{
 	{1, at(anyone, loseState)}, {1, at(leader, loseState)}, {1, at(anyone, loseLog)}, {2, at(anyone, pause)},
 	{2, at(anyone, resume)}, {2, at(anyone, installSpare)}, {2, at(leader, (*world).findSuccessor)},
 	{2, at(anyone, compact)}, {4, at(anyone, storeCommit)},
+	{2, at(anyone, storeTestimony)}, {4, at(anyone, rollBack)},
 }
 
 // loseState may take the last state. The cluster may then stop, but must stay safe. A state that only failed to read
@@ -89,7 +90,7 @@ func (w *world) reachesState(c raft.Configuration) bool {
 			}
 		}
 		// A holder without a vote needs a commit for its promotion, before any server can get a snapshot.
-		votes := member.Suffrage == raft.Voter && !runsEmpty(holder)
+		votes := member.Suffrage == raft.Voter && !needsAdmission(holder)
 		return w.isQuorum(c, func(s *rafttest.Server) bool {
 			if !w.hasLog(s) {
 				return false

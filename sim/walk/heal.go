@@ -128,7 +128,7 @@ func (w *world) reach(l *rafttest.Server, g *goal) (err error) {
 func (w *world) staysEmpty(l *rafttest.Server, id raft.ID) bool {
 	config := l.Node.Status().Config
 	demoted, err := config.With(raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: id}})
-	return err == nil && runsEmpty(w.Server(id)) && raft.CheckQuorums(w.cfg.Quorums, config, demoted) != nil
+	return err == nil && needsAdmission(w.Server(id)) && raft.CheckQuorums(w.cfg.Quorums, config, demoted) != nil
 }
 
 // mayStall tells whether no progress is promised. The fault model promises it with all of Concord's rules: without
@@ -148,7 +148,7 @@ func (w *world) lostQuorum() bool {
 		}
 		status := s.Node.Status()
 		last := raft.Position{Index: status.LastIndex, Term: status.LastTerm}
-		return !runsEmpty(s) && !last.Before(committed) && !w.hasQuorum(status.Config)
+		return !needsAdmission(s) && !last.Before(committed) && !w.hasQuorum(status.Config)
 	})
 }
 
@@ -157,9 +157,9 @@ func (w *world) hasQuorum(c raft.Configuration) bool {
 	return w.isQuorum(c, w.hasLog) && w.reachesState(c)
 }
 
-// hasLog tells whether a server runs, and is not empty.
+// hasLog tells whether a server runs, and is neither empty nor rolled back.
 func (w *world) hasLog(s *rafttest.Server) bool {
-	return s.Node != nil && !runsEmpty(s) && !w.minority.has(s)
+	return s.Node != nil && !needsAdmission(s) && !w.minority.has(s)
 }
 
 // isQuorum tells whether the voters that count can both elect and commit.

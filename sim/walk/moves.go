@@ -127,7 +127,7 @@ func (w *world) proposeChange(s *rafttest.Server, c raft.Change) {
 func (w *world) lostVoter(s *rafttest.Server) raft.ID {
 	for _, other := range w.Servers {
 		member, known := s.Node.Server(other.ID)
-		if known && member.Suffrage == raft.Voter && runsEmpty(other) && !w.staysEmpty(s, other.ID) {
+		if known && member.Suffrage == raft.Voter && needsAdmission(other) && !w.staysEmpty(s, other.ID) {
 			return other.ID
 		}
 	}

@@ -18,6 +18,7 @@
 //	moves.go    all kinds of moves, and those of servers and clients
 //	network.go  messages and time
 //	damage.go   servers without a state
+//	rollback.go disks that go back
 //	steer.go    what steered moves are made of
 //	aim.go      the steered moves
 //	depose.go   the one for leases and reads
@@ -51,7 +52,8 @@ type Walk struct {
 	Steered bool
 	// Quorums, if set, replaces those of the seed, in a cluster that begins with five voters.
 	Quorums raft.Quorums
-	// Damage adds the moves in which servers lose or pause their states, and install those that they have set aside.
+	// Damage adds the moves in which servers lose or pause their states, and install those that they have set aside. Their
+	// disks may also go back to an image.
 	Damage bool
 	// Unjudged leaves the steps unchecked. A bug then shows only by its harm.
 	Unjudged bool

@@ -67,7 +67,7 @@ func newWorld(walk Walk) *world {
 	w := &world{cfg: drawConfig(r), menu: drawMenu(r), recorder: walk.Recorder, rand: *r.Fork("start"),
 		voters: oneOf(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5), nonvoters: oneOf(r, 0, 0, 1), spares: oneOf(r, 0, 0, 1, 2),
 		compacts: r.Chance(1, 3), twoDisks: r.Chance(1, 2),
-		network: network{counts: map[raft.ID]*counts{}, cut: map[link]bool{}, lastType: raft.MsgReadIndexReply},
+		network: network{counts: map[raft.ID]*counts{}, cut: map[link]bool{}, lastType: raft.MsgWitness},
 		changed: map[raft.ID]bool{}, reads: map[uint64]uint64{}, served: map[raft.ID]uint64{},
 		progress: cmp.Or(walk.Progress, &ProgressTally{})}
 	if w.voters > 3 && r.Chance(1, 8) {
