@@ -40,8 +40,9 @@ func (n *Node) refuseAsLost(m *Message) bool {
 // voter is none, because it may be older than a promotion, or come from a deposed leader. The answer to a ReadIndex is:
 // a quorum has confirmed its sender after the question was sent.
 type admission struct {
-	readID uint64   // of the question; 0: it has not asked
-	probe  *Message // the last append that it has yet to reject, without its entries
+	readID uint64        // of the question; 0: it has not asked
+	probe  *Message      // the last append that it has yet to reject, without its entries
+	askAt  time.Duration // when a server that went back may repeat the question
 
 	leader   ID       // that has granted it; empty: none. Another one may lead another cluster.
 	position Position // of the last entry that was committed then
@@ -55,6 +56,12 @@ func (n *Node) awaitsAdmission(m *Message) bool {
 	heartbeat := m.Type == MsgAppend && m.PrevIndex == 0 && len(m.Entries) == 0
 	if a.leader == m.From || !n.rolledBack() && (n.log.last() > 0 || n.forming || heartbeat) {
 		return false
+	}
+	if n.rolledBack() { // it asks at heartbeats too, and each question causes one
+		if n.now < a.askAt {
+			return true
+		}
+		a.askAt = n.now + n.cfg.HeartbeatInterval/2
 	}
 	if a.readID == 0 {
 		a.readID = n.rand.Uint64() ^ uint64(n.now) | 1 // the seed may be that of an earlier life

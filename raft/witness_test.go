@@ -223,3 +223,16 @@ func nextStep(c *rafttest.Cluster) string {
 		return "timeout a"
 	}
 }
+
+// Each question makes the leader send a round of heartbeats, so questions and heartbeats could cause each other.
+func TestRolledBackServerDoesNotAskAtEachHeartbeat(t *testing.T) {
+	t.Parallel()
+	s := following(t)
+	s.step(testimonyTo(at(9, 2)))
+	heartbeat := raft.Message{Type: raft.MsgAppend, From: "b", Term: 2}
+	one(t, s.step(heartbeat), raft.MsgReadIndex)
+	heartbeat.Round++
+	require.Empty(t, s.step(heartbeat))
+	s.now += defaults.HeartbeatInterval
+	one(t, s.step(heartbeat), raft.MsgReadIndex)
+}

@@ -128,7 +128,8 @@ func (j *Judge) response(o *raft.Observation) raftspec.Response {
 			}
 		}
 	}
-	if k := len(held); k > 0 && request.Type == raft.MsgAppend {
+	unadmitted := o.Status.RolledBack && o.AdmittedBy != request.From
+	if k := len(held); k > 0 && request.Type == raft.MsgAppend && !unadmitted {
 		if m := &held[k-1]; responds(m) && !m.Reject && m.Term == request.Term && m.PrevIndex == request.PrevIndex {
 			return raftspec.Accepted
 		}
