@@ -36,7 +36,7 @@ func exhaust(t *testing.T, sc explore.Scenario, o explore.Options) explore.Resul
 
 // medium scenarios take some seconds, so the first tier leaves them to the system tier.
 var medium = strings.Fields(`raft/election swim/lost-incarnation swim/death swim/force-leave swim/reused-address
-	swim/events`)
+	swim/events raft/rolled-back raft/stored-testimony`)
 
 // Only the search tier explores large scenarios.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash

@@ -29,7 +29,7 @@ type moves = []explore.Allowance
 
 // Scenarios returns those of Raft.
 func Scenarios() []explore.Scenario {
-	return slices.Concat(elections(), replication(), refills(), membership(), reads(), snapshots(), lostStates())
+	return slices.Concat(elections(), replication(), refills(), membership(), reads(), snapshots(), lostStates(), rollbacks())
 }
 
 var may = explore.May
@@ -287,5 +287,6 @@ func (w *world) Faults() []explore.Fault {
 	return []explore.Fault{{Name: "restarts", Command: "start *"}, {Name: "duplicates", Command: explore.Duplicate},
 		{Name: "refused connections", Command: "lost * | gone *"}, {Name: "slow disks", Command: "hold * disk"},
 		{Name: "lost disks", Command: "wipe * | lose-log *"}, {Name: "damaged last batches", Command: "lose-tail *"},
-		{Name: "lost states", Command: "lose-state *"}, {Name: "disk errors"}, {Name: "clock drift and jumps under a lease"}}
+		{Name: "lost states", Command: "lose-state *"}, {Name: "rollbacks", Command: "revert *"},
+		{Name: "copies", Command: "copy *"}, {Name: "disk errors"}, {Name: "clock drift and jumps under a lease"}}
 }

@@ -163,6 +163,8 @@ func (w *world) Outdated(message explore.Message, view any) bool {
 	switch over := m.Term == v.DiskTerm; m.Type {
 	case raft.MsgPreVote, raft.MsgVote, raft.MsgAppend, raft.MsgSnapshot:
 		return false // they get an answer in any term
+	case raft.MsgWitness:
+		return true // unless the receiver went back, which the search sees by itself
 	case raft.MsgPreVoteReply:
 		return m.Term < v.DiskTerm || over && !m.Reject
 	case raft.MsgVoteReply:
@@ -191,6 +193,11 @@ func (w *world) Rename(body any, rename func(string) string) any {
 			m.Entries[i].Config = new(renamed(*e.Config))
 		}
 	}
+	m.Disks = slices.Clone(m.Disks)
+	for i := range m.Disks {
+		m.Disks[i].ID = id(m.Disks[i].ID)
+	}
+	slices.SortFunc(m.Disks, func(a, b raft.Reach) int { return cmp.Compare(a.ID, b.ID) })
 	if m.Snapshot != nil {
 		m.Snapshot = new(*m.Snapshot)
 		m.Snapshot.Config = renamed(m.Snapshot.Config)
