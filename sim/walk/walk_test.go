@@ -83,10 +83,15 @@ func TestFailuresHaveNamesAndShrink(t *testing.T) {
 func TestUnjudgedWalkFailsOnlyByHarm(t *testing.T) {
 	_, f := sabotage(t, true, at(anyone, unreportedWipe))
 	require.Nil(t, f, "only the judge objects to a lost disk that it was not told of")
-	_, f = sabotage(t, true, at(anyone, func(w *world, s *rafttest.Server) {
-		unreportedWipe(w, s)
-		s.Do(func(n *raft.Node) { n.MayForm(s.Now(), true) }) // now it votes although it is empty
-	}))
+	_, f = sabotage(t, true, func(w *world) { // all servers go back together, so no witness is left
+		for _, s := range w.Servers {
+			if !s.HasImage() {
+				s.TakeImage()
+			}
+			s.Revert()
+			w.start(s)
+		}
+	})
 	require.NotNil(t, f)
 	require.NotEqual(t, Specification, f.Invariant)
 }
