@@ -11,7 +11,8 @@ import (
 // TestMutantsFitTheSource: every mutant changes exactly one place, and all of them together are valid Go.
 func TestMutantsFitTheSource(t *testing.T) {
 	t.Parallel()
-	all := slices.Concat(All(), Driver, Cache, Restorer, Costs, Stale, SharedPool, Restarts, Undo, DutyRetries, SyncRepairs)
+	all := slices.Concat(All(), Driver, Cache, Restorer, Costs, Stale, SharedPool, Restarts, Undo, DutyRetries, SyncRepairs,
+		Witnesses)
 	names := map[string]bool{}
 	for _, m := range all {
 		require.False(t, names[m.Name], "two mutants are called %s", m.Name)

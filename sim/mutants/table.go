@@ -7,5 +7,5 @@ func All() []Mutant {
 	return slices.Concat(elections, replication, reads, membership, snapshots, storage, proposals, data, watching, gossip,
 		duties, events, connections, datacenters, poolsOnly, secrets, identity, permissions, exactlyOnce, foreign,
 		restores, history, syncTokens, starts, addresses, upgrades, overload, upkeep, ailing, lists, stateless, damagedStates,
-		fleet, space, published, blind)
+		fleet, space, rollbacks, published, blind)
 }

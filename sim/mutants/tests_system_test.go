@@ -57,6 +57,10 @@ func TestTestsFindMissingRepairs(t *testing.T) {
 	plantInTests(t, "./agent/node/local", SyncRepairs).hunt(SyncRepairs, failedTest, "-test.run=ChangesInFlight")
 }
 
+func TestTestsFindSilentWitnesses(t *testing.T) {
+	plantInTests(t, "./raft", Witnesses).hunt(Witnesses, failedTest, "-test.run=Golden|Testimony|WitnessKeeps|MemoryWentBack")
+}
+
 func TestCounterexamplesOfTheModelHarmRealServers(t *testing.T) {
 	concord4 := Mutant{Name: "admission-ignored", What: "one entry lets an empty server campaign and vote again",
 		File: "raft/lost.go", Old: "return n.log.last() > 0 && Position{", New: "return false && Position{"}
