@@ -49,6 +49,7 @@ type follower struct {
 	lastNews    time.Duration // when Match last rose, sending began again after a pause, or it was probed
 	matchedAt   time.Duration // when Match last rose
 	rewoundAt   time.Duration // when a rejection last set Next back
+	committed   uint64        // the highest commit index that it has reported
 	sentCommit  uint64        // the last commit index sent to it, as far as its log reaches
 
 	// known is the last entry that was sent or read for it, and probed the one before the last probe. The cache may no

@@ -154,10 +154,10 @@ func (n *Node) reply(m Message) {
 	n.send(m)
 }
 
-// stamp says when an answer is made, and asks for a snapshot if this server needs one.
+// stamp says when an answer is made and what is committed then, and asks for a snapshot if this server needs one.
 func (n *Node) stamp(m *Message) {
 	if m.Type == MsgAppendReply {
-		m.Clock = n.now
+		m.Clock, m.Commit = n.now, n.log.committed
 		if n.stateless {
 			m.Stateless, m.Index = true, n.log.applying
 		}

@@ -172,7 +172,7 @@ func (n *Node) onAppendReply(m *Message) {
 		}
 		return
 	}
-	f.Received = m.HintIndex
+	f.Received, f.committed = m.HintIndex, max(f.committed, min(m.Commit, m.Match))
 	n.lead.due = true
 	inflight := f.InflightBytes()
 	if !f.Accepted(m.Match) {

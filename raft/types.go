@@ -159,7 +159,7 @@ type Message struct {
 	Transfer bool
 
 	// In MsgAppend, PrevIndex and PrevTerm identify the entry before Entries, and Commit is the leader's commit index.
-	// A MsgAppendReply echoes PrevIndex.
+	// A MsgAppendReply echoes PrevIndex, and has the follower's commit index.
 	PrevIndex, PrevTerm uint64
 	Entries             []Entry
 	Commit              uint64

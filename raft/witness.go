@@ -46,14 +46,16 @@ func (n *Node) reachOf(id ID) Position {
 	return Position{}
 }
 
-// witnessMembers notes how far the acknowledgements have come. A leader passes that on with its regular heartbeats.
+// witnessMembers notes how far the acknowledgements have come. A leader passes that on with its regular heartbeats. An
+// entry counts only if the follower knew it to be committed, or the follower might have lost it with its disk, and been
+// admitted again before the commit.
 func (n *Node) witnessMembers() {
 	var room [16]Reach
 	disks := room[:0]
 	for _, s := range n.config().Servers {
 		index := n.log.stable
 		if f := n.follower(s.ID); f != nil {
-			index = f.Match
+			index = min(f.Match, f.committed)
 		}
 		index = min(index, n.log.committed)
 		reach := Reach{ID: s.ID}

@@ -99,6 +99,7 @@ func TestLeaderTestifiesToWhatIsCommittedAndAcknowledged(t *testing.T) {
 		_, _, err := s.n.Propose(s.now, []byte("x"))
 		require.NoError(t, err)
 	})
+	s.step(raft.Message{Type: raft.MsgAppendReply, From: "b", Term: 2, Match: 2, Commit: 2})
 	want := []raft.Reach{{ID: "a", Position: at(2, 2)}, {ID: "b", Position: at(2, 2)}, {ID: "c"}}
 	require.Equal(t, want, one(t, s.tick(), raft.MsgAppend).Disks)
 	require.Equal(t, want, s.n.Testimony().Disks)
@@ -235,4 +236,17 @@ func TestRolledBackServerDoesNotAskAtEachHeartbeat(t *testing.T) {
 	require.Empty(t, s.step(heartbeat))
 	s.now += defaults.HeartbeatInterval
 	one(t, s.step(heartbeat), raft.MsgReadIndex)
+}
+
+// A nonvoter acknowledges an entry, loses its disk, and is admitted before that entry is committed.
+func TestAnAcknowledgementOfALostDiskIsNoTestimony(t *testing.T) {
+	t.Parallel()
+	in := rafttest.NewInterpreter()
+	const beatOfB = "wake a\ndeliver to=b\ndeliver to=a\ndeliver to=b\ndeliver to=a\n"
+	out := in.Exec("config stepwise max-entries=1\ncluster a b nonvoters=c\nelect a\npropose a x\ndrop to=b\nsettle\n" +
+		"wipe c\nstart c\nwake a\ndrop to=b\ndeliver to=c\ndeliver to=a\ndeliver to=b\ndeliver to=a\ndrop to=c type=Append\n" +
+		beatOfB + beatOfB + "wake a\ndrop to=c type=Append\n" + strings.Repeat("deliver to=c\ndeliver to=a\n", 3) + "run 300ms")
+	require.NotContains(t, out, "error")
+	require.NotContains(t, out, "rolled-back")
+	require.EqualValues(t, 3, in.Cluster().Server("c").Applied())
 }
