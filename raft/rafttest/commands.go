@@ -12,13 +12,14 @@ import (
 )
 
 func timeout(in *Interpreter, _ *command, s *Server) error {
-	in.c.Now = max(in.c.Now, s.nextTimeout()-s.ahead)
+	in.c.Now = max(in.c.Now, s.NextTimeout()-s.ahead)
 	s.Tick()
 	return nil
 }
 
-// nextTimeout is the server's next deadline, but skips the testimonies that precede an election timeout.
-func (s *Server) nextTimeout() time.Duration {
+// NextTimeout is the running server's next deadline on its own clock, but it skips the testimonies that precede an
+// election timeout.
+func (s *Server) NextTimeout() time.Duration {
 	if st := s.Node.Status(); st.Leader == "" && st.ElectionDeadline != tick.Never {
 		return st.ElectionDeadline
 	}
@@ -26,7 +27,7 @@ func (s *Server) nextTimeout() time.Duration {
 }
 
 func wake(_ *Interpreter, _ *command, s *Server) error {
-	if at := s.nextTimeout(); at != tick.Never {
+	if at := s.NextTimeout(); at != tick.Never {
 		s.ahead += max(0, at-s.Now())
 		s.Tick()
 	}

@@ -113,7 +113,9 @@ func (c *servers) crash(node string) {
 
 func (c *servers) sent() (sent []message) {
 	for _, m := range c.Network {
-		sent = append(sent, message{string(m.From), string(m.To), rafttrace.Message(&m), m})
+		if m.Type != raft.MsgWitness { // no disk goes back here, so these would be steps without an effect
+			sent = append(sent, message{string(m.From), string(m.To), rafttrace.Message(&m), m})
+		}
 	}
 	c.Network = nil
 	return sent
@@ -121,7 +123,7 @@ func (c *servers) sent() (sent []message) {
 
 func (c *servers) node(name string) *raft.Node        { return c.Server(raft.ID(name)).Node }
 func (c *servers) up(node string) bool                { return c.node(node) != nil }
-func (c *servers) deadline(node string) time.Duration { return c.node(node).NextDeadline() }
+func (c *servers) deadline(node string) time.Duration { return c.Server(raft.ID(node)).NextTimeout() }
 
 func (c *servers) status(node string) trace.Status {
 	return rafttrace.Server(c.Server(raft.ID(node)), c.Now)
