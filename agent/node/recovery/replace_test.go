@@ -92,7 +92,8 @@ func TestReplace(t *testing.T) {
 		config := voters("a", "x")
 		l, m := s.open(t)
 		require.NoError(t, l.Claim("a"))
-		require.NoError(t, l.Write(wal.Task{Mark: &wal.Mark{Committed: raft.Position{Index: 1, Term: 1}, Fresh: 1}}))
+		require.NoError(t, l.Write(wal.Task{Mark: &wal.Mark{Committed: raft.Position{Index: 1, Term: 1}, Fresh: 1},
+			Testimony: &raft.Testimony{Disks: []raft.Reach{{ID: "x", Position: raft.Position{Index: 1, Term: 1}}}}}))
 		before, err := node.Recover(l, m)
 		require.NoError(t, err)
 		times := rapid.IntRange(1, 2).Draw(t, "times")
@@ -106,6 +107,7 @@ func TestReplace(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, raft.HardState{Term: before.Raft.HardState.Term + uint64(times)*termLeap}, after.Raft.HardState)
 		require.Zero(t, after.Mark)
+		require.Zero(t, after.Raft.Testimony)
 		require.Equal(t, before.Raft.Applied, after.Raft.Applied)
 		require.Equal(t, before.Raft.AppliedTerm, after.Raft.AppliedTerm)
 		require.Equal(t, before.Raft.ConfigIndex, after.Raft.ConfigIndex)
@@ -153,4 +155,16 @@ func TestReplaceNothing(t *testing.T) {
 	t.Parallel()
 	l, m := fresh().open(t)
 	require.ErrorIs(t, Replace(l, m, voters("a")), ErrNothing)
+}
+
+func TestARolledBackServerIsRecoveredOnlyAlone(t *testing.T) {
+	t.Parallel()
+	l, m := fresh().open(t)
+	first := voters("a", "b", "c")
+	require.NoError(t, l.Write(wal.Task{HardState: &raft.HardState{Term: 1, Admission: raft.RolledBack},
+		Entries: []raft.Entry{{Term: 1, Index: 1, Type: raft.EntryConfig, Config: &first}}}))
+	require.ErrorContains(t, Replace(l, m, voters("a", "b")), "was rolled back")
+	require.Equal(t, raft.RolledBack, l.State().HardState.Admission)
+	require.NoError(t, Replace(l, m, voters("a")))
+	require.Zero(t, l.State().HardState.Admission)
 }
