@@ -105,12 +105,15 @@ func (c *checkers) sending(h *Host, payload []byte) {
 	case err != nil:
 		c.w.fail("wire", "%s sends what cannot be decoded: %v", h.name, err)
 	case m.Reject:
+	case h.disk.unaware:
+		c.w.fail("witness", "%s was shown that its disk went back, and sends a %v that counts", h.name, t)
 	case t == raft.MsgVoteReply:
 		if _, lost := c.lost[h.raftID()]; lost && h.disk.issued.last() == 0 {
 			c.w.fail("told", "%s has lost its log and grants its vote", h.name)
 		}
 		c.verify("told", c.told.Vote(&m, h.disk.hard))
 	default:
+		h.disk.marked.told = m.Reached
 		// A message to the leader of an earlier term, which no server is any more, is about the log as it was then.
 		if _, term := h.node.Role(); term == m.Term {
 			c.verify("told", c.told.Match(&m, h.disk.onDisk()))
@@ -244,12 +247,13 @@ func (c *checkers) onDisk(config raft.Configuration, index, term uint64) invaria
 	return r
 }
 
-// hardState sees what a server has written. A twin has the ID of another server and none of its log, so it must take no
-// part in elections.
+// hardState sees what a server has written, before disk.hard has it. A twin has the ID of another server and at most an
+// old part of its log, so it must take no part in elections.
 func (c *checkers) hardState(h *Host, hs raft.HardState) {
+	c.checkAlarm(h, hs)
 	if h.index < twinBase {
 		c.verify("votes", c.votes.Written(h.raftID(), hs))
-	} else if hs.VotedFor != "" {
+	} else if was := h.disk.hard; hs.VotedFor != "" && (hs.VotedFor != was.VotedFor || hs.Term != was.Term) {
 		c.w.fail("votes", "a twin of %s votes for %s in term %d", h.raftID(), hs.VotedFor, hs.Term)
 	}
 }
@@ -259,6 +263,7 @@ func (c *checkers) loses(h *Host) {
 	if h.disk.judge != nil {
 		h.disk.judge.ReplaceDisk()
 	}
+	h.disk.marked.testified = raft.Position{}
 	c.losesEntries(h)
 }
 

@@ -121,6 +121,8 @@ func (w *World) followersStuck(leader *Host) string {
 			return fmt.Sprintf("%s has come to %d of %d", h.name, st.CommitIndex, want.CommitIndex)
 		case !want.Config.HasVoter(h.raftID()):
 			return h.name + " is not a voter"
+		case !h.view.Replayed:
+			return h.name + " leaves its stale reads to the leader"
 		}
 	}
 	if len(want.Config.Servers) != len(servers) {

@@ -81,6 +81,7 @@ of the data would have given the same answers. Without one, a client read old da
 	"membership":           {Correctness, "A member's belief of another changes only by a claim that outranks the earlier one (SWIM, section 4.2)."},
 	"membership change":    {Correctness, "Two configurations that follow each other differ by one voter, so that their majorities overlap (Raft thesis, section 4.1)."},
 	"name":                 {Correctness, "Of two live nodes with one name the one that was there first keeps it, as long as it answers."},
+	"no false alarm":       {Correctness, "No server takes itself for rolled back, unless its disk went back or a second machine has had its ID."},
 	"peerings":             {Correctness, "Once the end of a peering is acknowledged, nothing of the other cluster is seen."},
 	"permissions":          {Correctness, "A client reads and writes a key exactly while its token allows it."},
 	"prepared queries":     {Correctness, "A prepared query is what was written last, and finds the healthy instances, near or in the next datacenter."},
@@ -103,6 +104,7 @@ of the data would have given the same answers. Without one, a client read old da
 	"votes":                {Correctness, "A server votes for one candidate in a term, and its term never falls (Raft, figure 2)."},
 	"watch":                {Correctness, "A blocking query is answered when there is news, misses none, and its index never goes back."},
 	"wire":                 {Correctness, "What a node sends can be decoded."},
+	"witness":              {Correctness, "A server that is shown its rollback neither votes nor acknowledges, and a witness stays one if it is killed."},
 	"workload":             {Correctness, "A valid operation of a client is not refused."},
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"concord/agent/node"
+	"concord/raft"
 )
 
 // markLag is by how much a stored commit position may be older than the last durable write.
@@ -16,18 +17,22 @@ type markFloor struct {
 	sampled   uint64 // the applied index at a time
 	sampledAt time.Duration
 	next, seq uint64 // the index, once that task is durable
+
+	// The same for the testimony: the entry that the server has last told a leader of, and its way to the floor.
+	told, sampledTold, nextTold, testified raft.Position
 }
 
 func (f *markFloor) issued(h *Host, t *node.PersistTask) {
 	if h.Now() >= f.sampledAt+markLag {
 		st, _ := h.node.RaftStatus()
 		f.next, f.seq, f.sampled, f.sampledAt = f.sampled, t.Seq, st.AppliedIndex, h.Now()
+		f.nextTold, f.sampledTold = f.sampledTold, f.told
 	}
 }
 
 func (f *markFloor) durable(t *node.PersistTask) {
 	if t.Seq == f.seq {
-		f.index = max(f.index, f.next)
+		f.index, f.testified = max(f.index, f.next), f.nextTold
 	}
 }
 

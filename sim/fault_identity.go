@@ -216,8 +216,9 @@ func (n *nemesis) shareVote(r *prng.Rand, h, original *Host) {
 // addresses change only when the server's last messages have arrived, because those get their sender on arrival.
 func (n *nemesis) move(r *prng.Rand, h *Host, meanwhile func(old *Host)) {
 	h.crash("moves")
+	epoch := h.epoch
 	n.w.After(r.Duration(100*ms, second), "move", h.index, func() {
-		if n.over {
+		if n.over || h.epoch != epoch { // the end of another fault may have started it
 			return
 		}
 		meanwhile(h.takeNewAddresses())

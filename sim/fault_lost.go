@@ -19,8 +19,8 @@ const (
 )
 
 // losingDisks is the preset "disks". Most presets destroy only a disk that the leader can spare at once. This preset
-// goes as far as docs/fault-model.md: it destroys any minority of the disks at any moment, also without a leader,
-// during a change of membership, and while the other voters are behind. Every fourth seed may destroy all disks but
+// goes as far as docs/fault-model.md: it destroys or reverts any minority of the disks at any moment, also without a
+// leader, during a change of membership, and while the other voters are behind. Every fourth seed may take all disks but
 // one. Without a quorum the cluster need not converge, but the invariants and linearizability must hold.
 func losingDisks(seed uint64) Options {
 	r := prng.New(seed).Fork("options/disks")
@@ -37,7 +37,15 @@ func losingDisks(seed uint64) Options {
 			o.Faults.Every[kind] = every
 		}
 	}
-	o.Faults.Impatient = o.hasFault("twin", "namesake")
+	for _, kind := range []string{"revert", "revert-vm", "old-copy"} {
+		if kr := r.Fork(kind); kr.Chance(1, 2) || kind == "revert" && seed%8 == 0 {
+			o.Faults.Every[kind] = kr.Duration(second, 4*second)
+		}
+	}
+	if seed%8 == 0 { // wipes would leave the rollbacks no majority to take
+		delete(o.Faults.Every, "wipe")
+	}
+	o.Faults.Impatient = o.hasFault("twin", "namesake", "old-copy")
 	return o
 }
 
@@ -57,7 +65,7 @@ func (w *World) mayLoseData(h *Host) bool {
 func (w *World) keepingData(except *Host) (ids []raft.ID) {
 	for _, h := range w.hosts[:w.Options.Servers] {
 		end := h.disk.synced.end()
-		whole := end.Term > 0 && !end.Before(h.disk.hard.Admission) && h.disk.lostTail.Before(end)
+		whole := end.Term > 0 && !end.Before(h.disk.hard.Admission) && h.disk.lostTail.Before(end) && !h.disk.unaware
 		if h != except && !h.doomed && !h.leaving && whole {
 			ids = append(ids, h.raftID())
 		}

@@ -55,7 +55,7 @@ func (o Options) faultsToMake() []Fault { return schedule(o, prng.New(o.Seed)) }
 func commonFaultKinds() []faultKind {
 	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, usurperFaultKinds, lateFaultKinds,
 		refusalFaultKinds, autopilotFaultKinds, damageFaultKinds, survivorFaultKinds,
-		[]faultKind{oldResponses, unansweredOutage, longStop})
+		[]faultKind{oldResponses, unansweredOutage, longStop, moveFault})
 }
 
 // faultKindsWith lists the common kinds, and the kinds of some suites.

@@ -69,6 +69,8 @@ type Host struct {
 	node       *node.Node
 	started    node.Config // of this life, with its defaults
 	disk       *disk
+	images     []*image // that wait for a witness
+	tasks      int      // of this life, that wait for their time
 	role       roleView
 	inherited  uint64 // commit index when it came to lead
 	points     faultPoints
@@ -231,6 +233,10 @@ func (h *Host) boot() error {
 		if found, err = h.disk.open(); err != nil {
 			return err
 		}
+		h.w.checks.checkTestimony(h, found.Raft.Testimony)
+	}
+	if h.index >= twinBase {
+		h.w.copiedIDs = append(h.w.copiedIDs, h.id)
 	}
 	h.epoch++
 	h.endSpan("down")
@@ -327,7 +333,7 @@ func (h *Host) crash(why string) {
 	if h.copied { // the other machine then counts as this one under a new name
 		h.w.checks.identity.Left(h.name)
 	}
-	h.state, h.node, h.held, h.queued = hostDown, nil, nil, nil
+	h.state, h.node, h.held, h.queued, h.tasks = hostDown, nil, nil, nil, 0
 	h.epoch++
 	h.disk.crash()
 	waiting := h.waiting

@@ -56,6 +56,9 @@ type disk struct {
 
 	lostTail raft.Position // where the log ended when its last batch was damaged
 
+	unaware   bool   // the disk went back, and its server has not stored that yet
+	onNoticed func() // if not nil, it is called when the server has
+
 	judge *rafttest.Judge // of the server that runs on it
 }
 
@@ -96,8 +99,13 @@ func (d *disk) crash() {
 	if d.log != nil && d.h.doomed { // its log is not repaired yet
 		d.h.w.checks.loses(d.h)
 	}
-	d.saved, d.marked = 0, markFloor{index: d.marked.index}
-	d.logs.crash()
+	d.saved, d.marked = 0, markFloor{index: d.marked.index, testified: d.marked.testified}
+	cached := d.logs.fs
+	if d.logs.crash(); d.log != nil && d.h.rng.Chance(2, 3) { // only the process was killed
+		d.h.w.checks.verify("storage", d.logs.keepTestimony(cached))
+	} else if d.log != nil {
+		d.marked.testified = raft.Position{}
+	}
 	d.state.crash(d.h.rng.Chance(1, 2))
 	if d.machine != nil {
 		d.before = max(d.before, d.machine.Index())
@@ -117,8 +125,8 @@ func (d *disk) reach(tasks []node.PersistTask) {
 		d.marked.durable(&t)
 		d.issued.trim(t)
 		if t.HardState != nil {
-			d.hard = *t.HardState
 			d.h.w.checks.hardState(d.h, *t.HardState)
+			d.hard = *t.HardState
 		}
 	}
 }
@@ -133,8 +141,12 @@ func (d *disk) delay() time.Duration {
 // later calls f after a while, unless the host crashes before.
 func (h *Host) later(d time.Duration, kind string, f func()) {
 	epoch := h.epoch
+	if h.state != hostDown {
+		h.tasks++
+	}
 	h.w.After(d, kind, h.index, func() {
 		if h.epoch == epoch {
+			h.tasks = max(0, h.tasks-1)
 			f()
 		}
 	})

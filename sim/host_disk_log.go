@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -51,6 +52,22 @@ func (l *logDisk) size() (total int64) {
 }
 
 func (l *logDisk) crash() { l.fs = l.fs.CrashClone(vfs.CrashCloneCfg{}) }
+
+// keepTestimony takes over the file that the log never syncs, as it was before a crash.
+func (l *logDisk) keepTestimony(before *vfs.MemFS) error {
+	const name = "log/TESTIMONY"
+	if _, err := before.Stat(name); err != nil {
+		return nil // none was written yet
+	}
+	if err := vfs.CopyAcrossFS(before, name, l.fs, name); err != nil {
+		return err
+	}
+	dir, err := l.fs.OpenDir("log")
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
 
 // corrupt changes a byte that was written before the last write, because damage of the last write looks like one that
 // was cut off. The byte may be one that is no longer needed.

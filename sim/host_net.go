@@ -48,6 +48,10 @@ func (h *Host) deliver(from *Host, e transport.Envelope) {
 }
 
 func (h *Host) receive(e transport.Envelope) {
+	if h.awaitsWitness(&e) {
+		h.w.tracer.drop(e.Payload, "a witness has to come first")
+		return
+	}
 	h.w.Trace.Bytes(e.Payload)
 	take := func() {
 		h.w.tracer.deliver(e.Payload)

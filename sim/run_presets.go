@@ -28,6 +28,7 @@ var presets = map[string]func(seed uint64) Options{
 	"health":   judgingHealth,
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
+	"restarts": restarting,
 	"damage":   damaging,
 	"space":    fillingDisks,
 	"late":     late,
@@ -63,7 +64,8 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	starts   agents and whole clusters start again beside instances that are dead, hung or drained
 //	health   a host loses its address, is behind a firewall, dies or is replaced, and only what works must be served
 //	tokens   the ACL tokens of agents, services and checks stop being valid
-//	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
+//	disks    disks are lost or go back at any moment, and in every fourth seed so many that the cluster must stop
+//	restarts short runs with only crashes, power failures and new addresses, which must not look like rollbacks
 //	damage   states are damaged beside whole logs, and logs beside whole states
 //	space    disks of different sizes fill up, while servers restart and take slow snapshots
 //	procedures writes that are no commands lose their responses, and wait in paused servers

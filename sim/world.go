@@ -64,6 +64,7 @@ type simulation struct {
 	quietUntil time.Duration   // clients begin nothing before
 	healed     time.Duration   // when all faults ended; 0: not yet
 	twins      int             // made so far
+	copiedIDs  []string        // that twins have run with
 	aimed      int             // clients that faults have made so far
 	operations map[string]bool // of Options.Operations
 	begun      []string        // operations

@@ -15,7 +15,7 @@ import (
 // presetsByYield puts next the preset whose first seed executes most new statements of the product for its CPU time, as
 // measured with go build -cover. It only orders: a preset that it lacks comes first.
 var presetsByYield = strings.Fields(`starts upgrade swarm lists damage restore turnover real foreign survivor upkeep clusters
-	overload procedures tokens wan ailing locks usurper liveness space fleet disks torture late health scale calm lite`)
+	overload procedures tokens wan ailing locks usurper liveness space fleet disks torture late health scale calm lite restarts`)
 
 // swarmSeeds is how many a round has of swarm, because each of them lacks half of the faults. Other presets get one.
 const swarmSeeds = 8
