@@ -23,6 +23,8 @@ type server struct {
 	// follows says that the judge knows the server's state. Otherwise it waits for the next term.
 	// After that it has resumed, and does not know which reads are open.
 	follows, resumed bool
+	// newDisk says that it has ever started from another disk, which may be one that went back.
+	newDisk bool
 	// cut says that its life may have ended between the messages of the present step and the state behind them.
 	cut      bool
 	ballot   trace.Ballot          // the last vote that the trace shows
@@ -72,7 +74,7 @@ func sendsAny(st step) bool { return len(st.sends) > 0 }
 // had before.
 func (s *server) start(steps []step, next *trace.Status) {
 	st := &steps[0]
-	s.settings = *cmp.Or(st.start.Settings, &s.settings)
+	s.settings, s.newDisk = *cmp.Or(st.start.Settings, &s.settings), s.newDisk || st.start.NewDisk
 	if st.start.NewDisk || s.withoutLogs != "" {
 		s.ballot, s.state = trace.Ballot{}, nil
 	}
@@ -180,6 +182,11 @@ func (s *server) take(st *step, next *trace.Status, early bool) {
 		s.skipped++
 		return
 	}
+	if s.dropsUnsureEntries(st, status) {
+		s.status = status
+		s.restart(st, nil, true)
+		return
+	}
 	changes := s.status == nil || !s.has.config && !sameServers(s.configIn(status), s.configIn(s.status))
 	if s.follows = s.follows && !changes; !s.follows && !changes && status.Term > s.status.Term {
 		s.status = new(asFollower(*s.status))
@@ -204,6 +211,16 @@ func (s *server) take(st *step, next *trace.Status, early bool) {
 	}
 	s.judged++
 	s.verdict(st, sends, r)
+}
+
+// dropsUnsureEntries tells whether a step is the admission of a server whose disk went back. A trace has no testimony, so
+// the judge cannot check that step, and begins again after it.
+func (s *server) dropsUnsureEntries(st *step, status *trace.Status) bool {
+	if !s.newDisk || !s.follows || s.design != nil || value(st.received).received.Type != raftspec.ReadIndexReply {
+		return false
+	}
+	before, after := logOf(trace.Entry{}, s.status.Log), logOf(trace.Entry{}, status.Log)
+	return after.Last().Index < before.Last().Index && after.Last().Index == max(status.Commit, 1)
 }
 
 // guessState stands in for a state that was not printed any more: the server has taken the message as far as it may.

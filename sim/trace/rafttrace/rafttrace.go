@@ -29,6 +29,8 @@ func Message(m *raft.Message) trace.Detail {
 		}
 	case raft.MsgSnapshot, raft.MsgSnapshotReply:
 		d.First, d.Last = m.Snapshot.Index, m.Snapshot.Index
+	case raft.MsgWitness: // Its receiver ignores the term. Without one, the judge of traces passes over the message.
+		d.Term, d.Idle = 0, true
 	}
 	return d
 }

@@ -1,7 +1,7 @@
 // Lets the user hide protocols and nodes.
 
 /** @type {[string, RegExp][]} the types of the messages of each protocol */
-const protocols = [["Raft", /^((Pre)?Vote|Append|Snapshot|ReadIndex)(Reply)?$|^TimeoutNow$/],
+const protocols = [["Raft", /^((Pre)?Vote|Append|Snapshot|ReadIndex)(Reply)?$|^(TimeoutNow|Witness)$/],
   ["Gossip", /^(Ping|PingReq|Ack|Nack|Gossip|PushPull|PushPullReply|Buckets|Answer)$/],
   ["Clients", /^(Request|Response)$/]];
 
