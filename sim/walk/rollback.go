@@ -24,6 +24,7 @@ func rollBack(w *world, s *rafttest.Server) {
 	}
 	w.disksToLose--
 	w.note(s, "revert to the image, which lacks %d/%d as %s knows", m.Reached.Index, m.Reached.Term, m.From)
+	w.Now += eventTime // a trace leaves out a state that equals the last one, timeout included
 	s.Revert()
 	w.start(s)
 	s.Do(func(n *raft.Node) { n.Step(s.Now(), m) })
