@@ -193,7 +193,7 @@ func TestResponses(t *testing.T) {
 func TestRaftMessages(t *testing.T) {
 	t.Parallel()
 	all := map[string]*raft.Message{}
-	for kind := raft.MsgPreVote; kind <= raft.MsgReadIndexReply; kind++ {
+	for kind := raft.MsgPreVote; kind <= raft.MsgWitness; kind++ {
 		m, but := &raft.Message{Type: kind}, []string{"Entries", "Snapshot", "Cursor", "Chunk", "Next", "Done"}
 		switch kind {
 		case raft.MsgAppend:
