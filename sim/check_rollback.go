@@ -22,9 +22,12 @@ func (c *checkers) checkAlarm(h *Host, hs raft.HardState) {
 	}
 }
 
-// checkTestimony sees what a starting server has stored of the others' disks. Removed servers drop out of a testimony, so
-// only its newest entry counts.
-func (c *checkers) checkTestimony(h *Host, stored raft.Testimony) {
+// opened sees each start of a server, with what it has stored of the others' disks. Removed servers drop out of a
+// testimony, so only its newest entry counts.
+func (c *checkers) opened(h *Host, stored raft.Testimony) {
+	if h.index >= twinBase {
+		c.w.copiedIDs = append(c.w.copiedIDs, h.id)
+	}
 	floor := h.disk.marked.testified
 	if floor.Index > 0 && !c.forked && !slices.ContainsFunc(stored.Disks, func(r raft.Reach) bool { return !r.Before(floor) }) {
 		c.w.fail("witness", "%s has testified to entry %d long before it was killed, and has stored less", h.name, floor.Index)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -75,6 +76,17 @@ func (h *Host) awaitsWitness(e *transport.Envelope) bool {
 	return h.disk.unaware && !h.disk.lacks(m.Reached)
 }
 
+// afterWitness calls then after a while, once one of the servers may go back to its image, or the faults are over.
+func (n *nemesis) afterWitness(after time.Duration, images []*image, then func()) {
+	n.w.After(after, "image", -1, func() {
+		if n.over || slices.ContainsFunc(images, func(i *image) bool { return i.witnessed && n.w.mayLoseData(i.of) }) {
+			then()
+		} else {
+			n.afterWitness(100*ms, images, then)
+		}
+	})
+}
+
 // isUsable ends the wait for a witness, and tells whether a machine may start from the image.
 func (i *image) isUsable() bool {
 	h := i.of
@@ -137,7 +149,10 @@ func (n *nemesis) revert(r *prng.Rand) string {
 			images, names = append(images, i), append(names, i.of.name)
 		}
 	}
-	n.w.After(r.Duration(100*ms, 4*second), "revert", -1, func() {
+	if len(images) == 0 {
+		return ""
+	}
+	n.afterWitness(r.Duration(0, 3*second), images, func() {
 		images = slices.DeleteFunc(images, func(i *image) bool { return !n.putBack(r, i) })
 		for _, i := range images {
 			n.w.cover("a disk goes back")
@@ -157,7 +172,7 @@ func (n *nemesis) oldCopy(r *prng.Rand) string {
 	if i == nil {
 		return ""
 	}
-	n.w.After(r.Duration(100*ms, 4*second), "old-copy", h.index, func() {
+	n.afterWitness(r.Duration(0, 3*second), []*image{i}, func() {
 		if r.Chance(1, 2) {
 			n.startBeside(r, i)
 		} else if n.putBack(r, i) {
@@ -179,8 +194,12 @@ func (n *nemesis) startBeside(r *prng.Rand, i *image) {
 	t.id, t.name, t.disk, h.copied = h.id, h.name, i.disk, true
 	t.disk.h, t.disk.unaware = t, true
 	n.w.cover("an old copy runs beside its original")
+	d := r.Duration(500*ms, 2*second)
+	if r.Chance(2, 3) { // a copy that meets its original stops
+		n.cutAll(r, d, d, "the two machines of "+h.name+" apart", []link{h.linkTo(t), t.linkTo(h)})
+	}
 	t.restart()
-	n.lasts(r, 500*ms, 2*second, func() {
+	n.lasts(r, d, d, func() {
 		t.remove()
 		h.copied = false
 	})
@@ -217,11 +236,9 @@ func (n *nemesis) freezeWhenIdle(r *prng.Rand, h *Host, epoch int) {
 	i.disk, h.disk = h.disk, i.disk
 	h.crash("restarts after an image of its VM")
 	n.lasts(r, 10*ms, 200*ms, h.restart)
-	due := n.w.Now() + r.Duration(second, 5*second)
-	n.lasts(r, due-n.w.Now(), due-n.w.Now(), func() {
-		if n.w.Now() < due || h.name != vm.name || h.gossip != vm.gossip || h.lease.wrongUntil == never {
-			i.witnessed = false
-		}
+	n.afterWitness(r.Duration(500*ms, 4*second), []*image{i}, func() {
+		// The checkers know a host by one name and address, and follow one fault of its clocks at a time.
+		i.witnessed = i.witnessed && h.name == vm.name && h.gossip == vm.gossip && h.lease.wrongUntil != never
 		if n.putBack(r, i) {
 			n.thaw(r, h, &vm)
 		} else {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,7 +13,7 @@ import (
 func TestServersGoBackAndNoticeIt(t *testing.T) {
 	t.Parallel()
 	for what, kind := range map[string]string{"a disk goes back": "revert", "a VM goes back": "revert-vm",
-		"an old copy takes a server's place": "old-copy", "an old copy runs beside its original": "old-copy"} {
+		"an old copy takes a server's place": "old-copy"} {
 		for n, noticed := 0, false; !noticed; n++ {
 			require.Less(t, n, 10, what)
 			o := fiveServers(Fault{At: 500 * ms, Kind: kind, N: n})
@@ -22,6 +23,26 @@ func TestServersGoBackAndNoticeIt(t *testing.T) {
 			require.Zero(t, r.Stats.Coverage["no witness is left"], what)
 			noticed = r.Stats.Coverage[what] > 0 && r.Stats.Coverage["a server notices its rollback"] > 0
 		}
+	}
+}
+
+// The original keeps its vote, whether the copy stops by itself or is hidden from it.
+func TestAnOldCopyRunsBesideItsOriginal(t *testing.T) {
+	t.Parallel()
+	o := fiveServers()
+	o.Servers, o.Schedule, o.Duration = 3, []Fault{}, 7*second
+	w := newWorld(o, nil)
+	for k, h := range w.hosts[:o.Servers] {
+		w.At(faultsBegin+time.Duration(2*k)*second, "image", -1, func() {
+			i := h.takeImage()
+			w.After(second, "copy", -1, func() { w.nemesis.startBeside(w.rng, i) })
+		})
+	}
+	r := w.play()
+	require.NoError(t, r.Err())
+	require.Equal(t, o.Servers, r.Stats.Coverage["an old copy runs beside its original"])
+	for _, h := range w.hosts[:o.Servers] {
+		require.Zero(t, h.disk.hard.Admission, h.name)
 	}
 }
 

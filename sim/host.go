@@ -233,10 +233,6 @@ func (h *Host) boot() error {
 		if found, err = h.disk.open(); err != nil {
 			return err
 		}
-		h.w.checks.checkTestimony(h, found.Raft.Testimony)
-	}
-	if h.index >= twinBase {
-		h.w.copiedIDs = append(h.w.copiedIDs, h.id)
 	}
 	h.epoch++
 	h.endSpan("down")

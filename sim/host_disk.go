@@ -86,6 +86,9 @@ func (d *disk) open() (node.Disk, error) {
 	}
 	d.issued = termsOf(found)
 	d.synced, d.hard = d.issued.clone(), found.Raft.HardState
+	if err == nil {
+		d.h.w.checks.opened(d.h, found.Raft.Testimony)
+	}
 	return found, err
 }
 
