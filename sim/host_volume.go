@@ -103,9 +103,15 @@ func (v *volume) start() {
 }
 
 // Fits implements machine.Limited.
-func (s *stateDisk) Fits(_ store.Store, bytes int) bool {
-	return s.volume == nil ||
-		s.volume.fits(int64(bytes)+s.receiving.(*meteredStore).unflushed+s.metered().unflushed, keptFromSweep)
+func (s *stateDisk) Fits(fresh store.Store, bytes int) bool {
+	if s.volume == nil {
+		return true
+	}
+	needed := int64(bytes) + s.metered().unflushed
+	if fresh != nil {
+		needed += s.receiving.(*meteredStore).unflushed
+	}
+	return s.volume.fits(needed, keptFromSweep)
 }
 
 // Discard implements machine.Limited. Without a volume the store stays, as it does if its removal fails.
