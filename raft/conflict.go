@@ -66,9 +66,9 @@ func (n *Node) invitesProbe(m *Message) bool {
 
 // contradiction is the index at which an append or a snapshot contradicts an entry that is committed here, or 0.
 func (n *Node) contradiction(m *Message) uint64 {
-	// The entry that a probe names may have left memory. But a leader is sure only when the entry at its commit index is
-	// of its own term.
-	if m.PrevIndex < n.log.base && m.Sure != 0 && n.contradicts(m.Commit, m.Term) {
+	// The entry that a probe names may have left memory, or be part of both histories. But a leader is sure only when
+	// the entry at its commit index is of its own term.
+	if (m.PrevIndex < n.log.base || m.LastIndex > 0) && m.Sure != 0 && n.contradicts(m.Commit, m.Term) {
 		return m.Commit
 	}
 	index, term := m.PrevIndex, m.PrevTerm

@@ -91,6 +91,16 @@ func TestCommitIndexProvesAConflict(t *testing.T) {
 	}
 }
 
+// Two servers went back and have elected a leader. Its probes name only an entry that both histories share.
+func TestCommitIndexProvesAConflictAfterASharedEntry(t *testing.T) {
+	t.Parallel()
+	s := start(t, 2, 2, 2)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2, PrevIndex: 3, PrevTerm: 2, Commit: 3})
+	require.Empty(t, s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 3, PrevIndex: 2, PrevTerm: 2, LastIndex: 2,
+		Commit: 3, Sure: time.Second}))
+	require.EqualValues(t, 2, s.status().Term)
+}
+
 // The leader's first probe was lost, and it takes no acknowledgement beyond the end of its own log.
 func TestUnmatchedHeartbeatsInviteAProbe(t *testing.T) {
 	t.Parallel()
