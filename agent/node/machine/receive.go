@@ -134,7 +134,7 @@ func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
 		return errors.Join(ErrNoRoom, r.discard(m.stores))
 	}
 	if err := r.write(w); err != nil {
-		return errors.Join(err, r.abandon())
+		return errors.Join(err, r.discard(m.stores))
 	}
 	if !w.Done {
 		return nil

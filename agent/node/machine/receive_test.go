@@ -40,3 +40,26 @@ func TestAFullDiskRefusesASnapshotBeforeItOpensAStore(t *testing.T) {
 	require.Equal(t, contents(t, leader), contents(t, follower))
 	require.NoError(t, follower.Close())
 }
+
+// Its space could otherwise keep the next snapshot from beginning.
+func TestASnapshotThatFailsFreesItsSpace(t *testing.T) {
+	t.Parallel()
+	leader := machineOn(t, newDisks())
+	_, err := leader.Apply([]raft.Entry{{Index: 1, Term: 1, Type: raft.EntryConfig, Config: &members}, put(2, "k", []byte("v"))})
+	require.NoError(t, err)
+	for name, spoil := range map[string]func(*raft.ChunkWrite){
+		"a damaged chunk": func(w *raft.ChunkWrite) { w.Chunk = w.Chunk[1:] },
+		"another index":   func(w *raft.ChunkWrite) { w.Meta.Index++ },
+	} {
+		d := &fillingDisks{disks: newDisks(), t: t}
+		follower, err := Open(d)
+		require.NoError(t, err)
+		for _, w := range chunks(t, leader, "b") {
+			spoil(&w)
+			err = follower.WriteChunk(w)
+		}
+		require.Error(t, err, name)
+		require.True(t, d.fresh == nil, name)
+		require.NoError(t, follower.Close())
+	}
+}

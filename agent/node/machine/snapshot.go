@@ -146,7 +146,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 		err = fmt.Errorf("receive snapshot: it contains index %d term %d, not %d term %d", a.Index, a.Term, meta.Index, meta.Term)
 	}
 	if err != nil {
-		return errors.Join(err, m.receive.abandon())
+		return errors.Join(err, m.receive.discard(m.stores))
 	}
 	m.sending.mu.Lock() // until the end, so that nobody begins to send from the store that is about to close
 	defer m.sending.mu.Unlock()
