@@ -128,7 +128,7 @@ func (n *Node) onPeerRequest(e *transport.Envelope) {
 		n.server.started.checkCopy(n.now, req.Read)
 	}
 	from := Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client, Remote: e.Sender.Remote,
-		AsksCluster: req.Cluster == "" && !asksWhoOnly(&req)}
+		AsksCluster: req.Cluster == "" && !asksWhoOnly(&req), Early: n.server != nil && n.Cluster() == ""}
 	if n.cfg.Meter != nil {
 		from.Meter = n.cfg.Meter(&req)
 	}

@@ -131,6 +131,8 @@ func (h callHost) Resync(datacenter string, server transport.Addr) {
 	}
 }
 
+func (h callHost) OtherCluster(req *wire.Request) *wire.Response { return h.n.identity.refusalOf(req) }
+
 // CanServe leaves out a request for the counts of clients at a certain other server.
 func (h callHost) CanServe(req *wire.Request) bool {
 	p, counts := req.Procedure.(*wire.Clients)

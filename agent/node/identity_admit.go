@@ -214,12 +214,20 @@ func asksWhoOnly(req *wire.Request) bool {
 // refusesRequest answers a request for another cluster, so that its sender tries the next server. That includes the
 // cluster that this one was recovered from, which may still work.
 func (f *affiliation) refusesRequest(o Origin, req *wire.Request) bool {
+	refusal := f.refusalOf(req)
+	if refusal != nil {
+		f.n.env.Send(ResponseEnvelope(o, refusal))
+	}
+	return refusal != nil
+}
+
+// refusalOf is the response to a request for another cluster, or nil.
+func (f *affiliation) refusalOf(req *wire.Request) *wire.Response {
 	own, meant := f.Cluster, clusterid.ID(req.Cluster)
 	if meant == "" || meant == own || asksWhoOnly(req) ||
 		own.Matches(meant) && (f.Pool == "" || f.Pool.Root() == meant.Root()) {
-		return false
+		return nil
 	}
-	f.n.env.Send(ResponseEnvelope(o, &wire.Response{Code: wire.NotLeader,
-		Err: "No cluster leader: the server at this address belongs to another cluster"}))
-	return true
+	return &wire.Response{Code: wire.NotLeader,
+		Err: "No cluster leader: the server at this address belongs to another cluster"}
 }

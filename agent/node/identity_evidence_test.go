@@ -9,6 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"concord/agent/wire"
+	"concord/catalog"
 	"concord/raft"
 	"concord/store/memstore"
 	"concord/swim"
@@ -247,4 +249,25 @@ func TestNamesakeThatHasSeenNoOldServer(t *testing.T) {
 	blind.giveUp(client.Cluster())
 	c.until("they have a leader", func() bool { return sees.server.leads() || blind.server.leads() })
 	require.True(t, blind.Cluster().Heir())
+}
+
+// Empty servers hold a request until they have a leader. Only then do they know that it is for another cluster.
+func TestRequestThatWaitsWhileAnotherClusterForms(t *testing.T) {
+	t.Parallel()
+	for name, read := range map[string]*wire.Read{
+		"default": {Query: &catalog.KVGetQuery{Key: "k"}},
+		"stale":   {Query: &catalog.KVGetQuery{Key: "k"}, Consistency: wire.Stale},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, server, client := oneAndOne(t)
+			server.crash()
+			empty := c.apart(true, func(cfg *Config) {
+				cfg.Name, cfg.Bootstrap, cfg.Listens = server.cfg.Name, true, true
+				cfg.Address, cfg.RPCAddr, cfg.LAN.Swim.Addr = server.cfg.Address, server.cfg.RPCAddr, server.cfg.LAN.Swim.Addr
+			})
+			require.NotEqual(t, wire.OK, client.ask(&wire.Request{Read: read}).Code)
+			require.True(t, empty.server.leads())
+		})
+	}
 }

@@ -23,6 +23,8 @@ type Origin struct {
 	// AsksCluster tells that the request has named no cluster. Its response then names Cluster.
 	AsksCluster bool
 	Cluster     string
+	// Early tells that the request came before this server had a cluster. It may turn out to be for another one.
+	Early bool
 }
 
 // Meter counts the response to another node's request, with its encoded size. Any goroutine may call it.

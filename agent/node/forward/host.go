@@ -58,6 +58,8 @@ type Server interface {
 	// Resync makes gossip check what it knows of a server in another datacenter that did not take a request.
 	Resync(datacenter string, server transport.Addr)
 
+	// OtherCluster returns the refusal of a request that is meant for another cluster, or nil.
+	OtherCluster(*wire.Request) *wire.Response
 	// CanServe reports whether this server can serve a request now, and Serve does so.
 	CanServe(*wire.Request) bool
 	Serve(*Call)

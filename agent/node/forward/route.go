@@ -34,6 +34,9 @@ func (f *Forwarder) route(c *Call) {
 		c.state = done
 		return
 	}
+	if f.refuseEarly(c) {
+		return
+	}
 	v := f.view()
 	f.date(c, v)
 	if c.Write.HasID() && v.Leads && !f.crosses(c.Req) && f.deduplicate(c, v) {
@@ -57,6 +60,18 @@ func (f *Forwarder) route(c *Call) {
 	default:
 		f.sendToServer(c)
 	}
+}
+
+// refuseEarly refuses a call that has waited while this server got another cluster than the one that it names.
+func (f *Forwarder) refuseEarly(c *Call) bool {
+	if !c.Origin.Early {
+		return false
+	}
+	refusal := f.host.Server.OtherCluster(c.Req)
+	if refusal != nil {
+		f.respond(c, refusal)
+	}
+	return refusal != nil
 }
 
 // sendToServer forwards a call within this datacenter.

@@ -363,6 +363,8 @@ func (n *node) Reply(to Origin, resp *wire.Response) {
 	n.w.post(message{from: n, to: n.w.node(string(to.Peer)), resp: &sent}, what)
 }
 
+func (n *node) OtherCluster(*wire.Request) *wire.Response { return nil }
+
 func (n *node) Received(*wire.Request, *wire.Response) {}
 func (n *node) Fresh() time.Duration                   { return n.w.now }
 func (n *node) Position() wire.Position                { return wire.Position{Datacenter: n.f.Datacenter, Index: 1} }
