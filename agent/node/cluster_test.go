@@ -44,7 +44,7 @@ type states struct {
 	current, fresh, spare *memstore.Disk
 	bad                   *badRows // of the current one, from the next start on
 	full                  bool     // no snapshot fits
-	discarded             int
+	refused               int      // chunks
 }
 
 func (s *states) Open() (store.Store, error) {

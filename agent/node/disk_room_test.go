@@ -16,8 +16,14 @@ import (
 	"concord/store"
 )
 
-func (s *states) Fits(store.Store, int) bool { return !s.full }
-func (s *states) Discard(store.Store)        { s.discarded++ }
+func (s *states) Fits(store.Store, int) bool {
+	if s.full {
+		s.refused++
+	}
+	return !s.full
+}
+
+func (s *states) Discard(store.Store) {}
 
 func verified(cfg *Config) {
 	cfg.Verification = func() *wire.Verification { return &wire.Verification{Completed: true} }
@@ -62,7 +68,7 @@ func TestFollowerWithoutRoomGivesUpItsStateOnce(t *testing.T) {
 	full.stopped, full.state.full = nil, true
 	c.pass(4 * disks.RepairRetry)
 	require.NoError(t, full.stopped)
-	require.InDelta(t, 4, full.state.discarded, 1)
+	require.InDelta(t, 4, full.state.refused, 1)
 	full.state.full = false
 	c.awaitRepairs("old", "missed39")
 }
@@ -88,7 +94,7 @@ func TestFollowerKeepsItsStateWithoutAQuorumOfWholeOnes(t *testing.T) {
 			fault(other)
 			full.restart()
 			c.pass(time.Minute)
-			require.Positive(t, full.state.discarded)
+			require.Positive(t, full.state.refused)
 			require.NoError(t, full.stopped)
 			require.NoError(t, other.stopped)
 		})

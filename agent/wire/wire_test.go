@@ -137,6 +137,12 @@ func wholeRaft(m raft.Message) []byte {
 	for ; p[3] < 29; p[3]++ {
 		p = msgpack.AppendBool(p, false)
 	}
+	for ; p[3] < 31; p[3]++ {
+		p = msgpack.AppendUint(p, 0)
+	}
+	for ; p[3] < 32; p[3]++ {
+		p = msgpack.AppendArray(p, 0)
+	}
 	return p
 }
 
