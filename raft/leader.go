@@ -30,6 +30,7 @@ type leadership struct {
 	// leaseAfter: only answers to messages sent later than this count for the lease.
 	leaseAfter time.Duration
 	transferee ID
+	testifyAt  time.Duration // see dueTestimony
 
 	reads readRounds
 }
@@ -257,11 +258,12 @@ func (n *Node) heartbeatTimeout() {
 	}
 	n.timers.Set(timerHeartbeat, n.now+n.cfg.HeartbeatInterval)
 	n.witnessMembers()
+	disks := n.dueTestimony()
 	for _, f := range n.lead.followers {
 		if f.snap != nil {
 			n.retrySnapshot(f)
 		}
-		n.sendHeartbeat(f, n.witnessed)
+		n.sendHeartbeat(f, disks)
 	}
 	if f := n.follower(n.lead.transferee); f != nil {
 		n.tryTransfer(f)

@@ -206,8 +206,8 @@ type Message struct {
 	// reply asks for a snapshot with at least the entries up to Index.
 	Stateless bool
 
-	// Reached is the last committed entry that the sender knows to have been on the receiver's disk. In a leader's
-	// regular heartbeat, Disks has these entries for all members.
+	// Reached is the last committed entry that the sender knows to have been on the receiver's disk. In some of a
+	// leader's heartbeats, Disks has these entries for all members.
 	Reached Position
 	Disks   []Reach
 

@@ -27,7 +27,7 @@ type Reach struct {
 // reaches this position.
 var RolledBack = Position{Index: maxNumber, Term: maxNumber}
 
-// testimoniesPerTimeout is how often a server without a leader testifies within the shortest election timeout.
+// testimoniesPerTimeout is how often a leader, or a server without one, testifies within the shortest election timeout.
 const testimoniesPerTimeout = 3
 
 // Testimony returns what the driver should store every few seconds, for InitialState.Testimony. It needs no sync: an
@@ -46,9 +46,8 @@ func (n *Node) reachOf(id ID) Position {
 	return Position{}
 }
 
-// witnessMembers notes how far the acknowledgements have come. A leader passes that on with its regular heartbeats. An
-// entry counts only if the follower knew it to be committed, or the follower might have lost it with its disk, and been
-// admitted again before the commit.
+// witnessMembers notes how far the acknowledgements have come. An entry counts only if the follower knew it to be
+// committed. Otherwise the follower might have lost it with its disk, and been admitted again before the commit.
 func (n *Node) witnessMembers() {
 	var room [16]Reach
 	disks := room[:0]
@@ -65,6 +64,16 @@ func (n *Node) witnessMembers() {
 		disks = append(disks, reach)
 	}
 	n.witness(disks)
+}
+
+// dueTestimony is what the leader's regular heartbeats pass on. Most have nothing, because the bytes grow with the
+// square of the members.
+func (n *Node) dueTestimony() []Reach {
+	if n.now < n.lead.testifyAt {
+		return nil
+	}
+	n.lead.testifyAt = n.now + n.cfg.ElectionTimeout/testimoniesPerTimeout
+	return n.witnessed
 }
 
 // witness takes a list of all members. A new leader may know less about some than this server, or nothing.

@@ -86,7 +86,8 @@ func (s *server) members() disks.Members {
 // progress is the input of the marker.
 func (s *server) progress() disks.Progress {
 	p := disks.Progress{Now: s.n.now, Wall: s.n.wall, Fresh: s.raft.Fresh(), LastContact: s.raft.LastContact(),
-		Writing: len(s.log.Pending) > 0, WriteEnded: s.diskWatch.ended, WriteTook: s.diskWatch.took}
+		Writing: len(s.log.Pending) > 0, WriteEnded: s.diskWatch.ended, WriteTook: s.diskWatch.took,
+		Witnessed: s.raft.Testimony().Disks}
 	if term, known := s.raft.Term(s.applied); known {
 		p.Applied = raft.Position{Index: s.applied, Term: term}
 	}

@@ -141,7 +141,7 @@ func wholeRaft(m raft.Message) []byte {
 		p = msgpack.AppendUint(p, 0)
 	}
 	for ; p[3] < 32; p[3]++ {
-		p = msgpack.AppendArray(p, 0)
+		p = append(p, msgpack.CodeNil)
 	}
 	return p
 }

@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"slices"
 	"time"
 
 	"concord/agent/node/forward"
@@ -11,11 +12,12 @@ import (
 // Marker stores the commit position now and then, with a write that the log makes anyway. See "The stored commit
 // position" in ../datadir/DESIGN.md.
 type Marker struct {
-	at      time.Duration
-	started time.Duration
-	last    wal.Mark      // as stored
-	due     time.Duration // from then on, a write takes the next mark along
-	written bool          // the log has changed since the last mark
+	at        time.Duration
+	started   time.Duration
+	last      wal.Mark      // as stored
+	due       time.Duration // from then on, a write takes the next mark along
+	written   bool          // the log has changed since the last mark
+	witnessed []raft.Reach  // as stored with the last mark
 }
 
 // Progress is how far a server has come at one moment.
@@ -28,6 +30,8 @@ type Progress struct {
 	// Writing tells that a write to the log is under way. The last complete one ended at WriteEnded, after WriteTook.
 	Writing               bool
 	WriteEnded, WriteTook time.Duration
+	// Witnessed is the present testimony of raft.Node, which each mark takes along.
+	Witnessed []raft.Reach
 }
 
 // A mark costs one sync. A slow disk gets fewer, so that they take about one part in markShare of its time.
@@ -60,6 +64,7 @@ func (m *Marker) OnWrite(now time.Duration, probe bool) (takesMark bool) {
 // Next returns the mark that a write stores.
 func (m *Marker) Next(p Progress) wal.Mark {
 	m.last, m.due = m.current(p), p.Now+min(max(markShare*p.WriteTook, minMarkInterval), maxMarkInterval)
+	m.witnessed = p.Witnessed
 	return m.last
 }
 
@@ -69,7 +74,8 @@ func (m *Marker) Tick(p Progress) (needsProbe bool) {
 		return false
 	}
 	mark := m.current(p)
-	return m.written || mark.Committed != m.last.Committed || (mark.Fresh == 0) != (m.last.Fresh == 0)
+	return m.written || mark.Committed != m.last.Committed || (mark.Fresh == 0) != (m.last.Fresh == 0) ||
+		!slices.Equal(p.Witnessed, m.witnessed)
 }
 
 func (m *Marker) current(p Progress) wal.Mark {

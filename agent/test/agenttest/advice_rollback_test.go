@@ -40,7 +40,7 @@ func (o *operator) rollBack(reverted []*Agent, crashed ...*Agent) {
 	var restores []func()
 	each(reverted, func(a *Agent) { restores = append(restores, a.freezeData()) })
 	o.write(o.leader(), "after-the-images")
-	time.Sleep(time.Second) // until a heartbeat has made all servers witnesses
+	time.Sleep(2 * time.Second) // until a heartbeat has made all servers witnesses
 	each(reverted, (*Agent).Crash)
 	each(crashed, (*Agent).Crash)
 	for _, restore := range restores {

@@ -12,8 +12,8 @@ const (
 	imaged = elected + "image a\nimage b\nimage c\n"
 	// withoutC commits x on a and b.
 	withoutC = imaged + "propose a x\ndrop to=c\ndeliver\ndeliver\ndrop\n"
-	// testified lets all servers hear how far each disk has come.
-	testified = "wake a\ndeliver\ndrop\n"
+	// testified lets b report its commit index, and all servers hear how far each disk has come.
+	testified = "wake a\ndrop to=c\ndeliver\ndeliver\ndrop\nwake a\ndeliver\ndrop\n"
 	// everywhere gives x to all servers, and all of them know that.
 	everywhere = imaged + "propose a x\nsettle\nwake a\nsettle\n"
 	// bothBack then reverts both followers.
