@@ -56,7 +56,7 @@ func (r *rollCall) soon() {
 }
 
 // absent lists the servers that have not responded since a connection broke, that gossip suspects or has seen fail, or
-// that were forced to leave, as autopilot does with failed ones. The latest come first.
+// that were forced to leave. The latest come first.
 func (r *rollCall) absent() []swim.Member {
 	n := r.s.n
 	if !n.identity.HasData() || n.leave.phase != staying {

@@ -57,7 +57,7 @@ var identity = []Mutant{
 		File: "agent/node/server_listen.go", Preset: "clusters", Old: "	if empty && s.n.cfg.Listens {\n", New: "	if false {\n"},
 	{Name: "removed-server-not-called", What: "nobody calls a failed server once autopilot has removed it",
 		File: "agent/node/server_listen.go", Preset: "clusters",
-		Old: "(m.State != swim.StateLeft || m.From != m.Name)", New: "m.State != swim.StateLeft"},
+		Old: "(lost || m.State != swim.StateAlive)", New: "lost"},
 	{Name: "founder-ignores-raft", What: "an empty server forms a cluster at an address to which another cluster's leader sends",
 		File: "agent/node/server.go", Old: "	s.listener.onRaft(&m, e.From)\n", New: "",
 		Missed: "a simulated founder keeps its name, and so hears the roll call; " +
@@ -67,7 +67,8 @@ var identity = []Mutant{
 		Old: "	case named && own == \"\" && len(a.Servers) == 0:", New: "	case named && slices.Contains(a.Servers, o.Name):"},
 	{Name: "namesakes-bootstrap", What: "empty servers form a cluster once they have the names of all former servers",
 		File: "agent/node/identity/former.go", Preset: "clusters",
-		Old: "	case forcedOut:\n", New: "	case forcedOut || s.Cluster == \"\" || s.Name == a.Name:\n"},
+		Old: "	case forcedOut:\n", New: "	case forcedOut || s.Cluster == \"\" || s.Name == a.Name:\n",
+		Missed: "client agents refuse that cluster too; TestSlowRebuildWithTheOldNames in agent/test/agenttest finds it"},
 	{Name: "any-takes-neighbours", What: "client agents follow an ephemeral cluster that has run beside their own",
 		File: "agent/node/identity/kinship.go", Preset: "clusters",
 		Old: "named && o.Replaces == a.Pool:", New: "named && o.Replaces.Covers(a.Pool):",

@@ -51,6 +51,19 @@ func TestFounderWithoutItsDiskRejoins(t *testing.T) {
 	}
 }
 
+func TestFounderThatWasForcedToLeaveRejoins(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		first, others := founded(w, 3)
+		first.loseDisk()
+		time.Sleep(time.Minute)
+		others[0].run("force-leave", "first")
+		time.Sleep(10 * time.Second)
+		require.False(w, first.Start().takesOwner())
+		first.awaitBody("/v1/kv/owner?raw", "old")
+	})
+}
+
 // The other server has no quorum, so it sends no heartbeats. Later it stops, and nobody calls at all.
 func TestFounderWithoutItsDiskWaitsForALeaderlessCluster(t *testing.T) {
 	t.Parallel()
