@@ -103,7 +103,11 @@ func New(cfg Config, saved Affiliation, logged clusterid.ID, host Host, now time
 	if logged != "" && logged == saved.Cluster && saved.ReplacedBy != "" {
 		return nil, &ReplacedError{logged, saved.ReplacedBy}
 	}
-	a := &Agent{Config: cfg, Affiliation: saved, host: host, former: newFormer(saved.Servers), now: now,
+	own := ""
+	if saved.Cluster != "" { // this very directory has had the data, so no volume of that name is missing
+		own = cfg.Name
+	}
+	a := &Agent{Config: cfg, Affiliation: saved, host: host, former: newFormer(saved.Servers, own), now: now,
 		asked: map[string]time.Duration{}, alone: now, responded: now - Patience,
 		confirmAt: never, pollAt: never, recheckAt: never}
 	if a.Pool, a.ReplacedBy = cmp.Or(logged, saved.Cluster, saved.Pool), ""; logged != "" {

@@ -16,10 +16,11 @@ type former map[string]bool
 // maxFormer bounds them, since any member can invent servers.
 const maxFormer = 256
 
-func newFormer(names []string) former {
+// newFormer does not await the given name.
+func newFormer(names []string, own string) former {
 	f := former{}
 	for _, name := range names {
-		f[name] = true
+		f[name] = name != own
 	}
 	return f
 }
