@@ -200,13 +200,15 @@ func Decode(p []byte) (raft.Message, error) {
 	m.Level = codec.Added(r, &more, (*reader).Small)
 	m.Stateless = codec.Added(r, &more, (*reader).Bool)
 	m.Reached.Index, m.Reached.Term = codec.Added(r, &more, (*reader).Uint), codec.Added(r, &more, (*reader).Uint)
-	m.Disks = codec.Added(r, &more, func(r *reader) []raft.Reach { return codec.ReadList(r, leastReach, readReach) })
+	m.Disks = codec.Added(r, &more, readDisks)
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return raft.Message{}, err
 	}
 	return m, nil
 }
+
+func readDisks(r *reader) []raft.Reach { return codec.ReadList(r, leastReach, readReach) }
 
 func readReach(r *reader) raft.Reach {
 	more := r.Fields(3)

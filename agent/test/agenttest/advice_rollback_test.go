@@ -6,6 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const loggedRollbackRemedy = "start the other servers, and open the server port in both directions; if they are too " +
+	"few, see 'A server was rolled back' in the outage guide"
+
 var rollbackRemedies = []remedy{
 	{"rolled-back", "Start all servers, and ask the doctor again. If there is still no leader, stop all servers. Run " +
 		"'operator raft recover' on each server that was not rolled back, with one -peer for each of those, and start " +
@@ -14,7 +17,7 @@ var rollbackRemedies = []remedy{
 			o.form()
 			leader, followers := o.leader(), o.followers()
 			o.rollBack(followers[:2], leader)
-			o.logs(followers[2], "start the other servers, and open the server port in both directions")
+			o.logs(followers[2], loggedRollbackRemedy)
 			o.consult(followers[2])
 			o.start(leader)
 		}},
@@ -23,7 +26,7 @@ var rollbackRemedies = []remedy{
 			leader, followers := o.leader(), o.followers()
 			reverted := followers[:3]
 			o.rollBack(reverted)
-			o.logs(leader, "if they are too few, see 'A server was rolled back' in the outage guide")
+			o.logs(leader, loggedRollbackRemedy)
 			o.consult(leader)
 			each(reverted, (*Agent).Stop)
 			refusal, code := reverted[0].CLI(words(recoverCommand(o.servers...), "DIR", reverted[0].DataDir)...)

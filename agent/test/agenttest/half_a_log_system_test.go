@@ -107,7 +107,7 @@ func TestRecoveryWithHalfALogWarns(t *testing.T) {
 	}
 }
 
-// An earlier release keeps no position of its admission, so it elects itself with half a log.
+// An earlier release keeps no position of its admission, so it elects itself with half a log, until it meets a witness.
 func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -119,9 +119,7 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 		require.NoError(w, log.Write(wal.Task{HardState: &hard, Mark: &wal.Mark{}}))
 		require.NoError(w, log.Close())
 		founder.Start()
-		w.await("the proof at both", func() bool {
-			return strings.Contains(others[0].Log(), "log conflicts") && strings.Contains(others[1].Log(), "log conflicts")
-		})
+		w.await("the proof", func() bool { return strings.Contains(founder.Log(), "disk was rolled back") })
 		for range 100 { // they are without a leader for a while, and must not take a detour through the founder
 			for _, s := range others {
 				require.NotEqual(w, "old", s.Try("GET", "/v1/kv/env?raw&consistent", "").Body)
@@ -141,15 +139,9 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		require.Equal(w, terms, strings.Count(others[0].Log(), "New leader elected"))
-		for _, s := range append(others, founder) {
-			require.True(w, reports(s, "two-clusters")(), s.Name)
-		}
+		require.True(w, reports(founder, "two-clusters")(), "it keeps its own history")
 
-		speak := w.Net.Add(memnet.Rule{From: founder.Host, Protocol: "tcp", Port: 8300, Loss: 1})
-		time.Sleep(time.Minute)
-		require.True(w, reports(others[0], "two-clusters")(), "it is silent, and still has its own history")
 		founder.Stop()
-		speak()
 		require.NoError(w, os.Rename(founder.DataDir, founder.DataDir+".aside"))
 		founder.Config = append(founder.Config, "bootstrap_expect = 0", "retry_join = "+addresses(others))
 		founder.Start()

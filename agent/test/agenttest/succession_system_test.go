@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/agent/test/memnet"
 )
 
 // The last old server is only stopped, and still has the data.
@@ -136,10 +138,12 @@ func TestRecoveryListsAReplacementThatGotTheOldLog(t *testing.T) {
 		f := newFleet(w, Spec{Servers: 3})
 		c := &Cluster{Servers: f.old, w: w}
 		survivor := c.Leader()
-		each(c.Followers(), func(a *Agent) { w.Net.Cut(a.Host, nil) })
+		lost := c.Followers()
+		each(lost, func(a *Agent) { w.Net.Add(memnet.Rule{To: a.Host, Port: 8300, Delay: time.Second}) })
 		f.replace(2, 3, survivor)
+		w.await("a change that will not commit", func() bool { return strings.Contains(survivor.Log(), "adding server as nonvoter") })
+		each(lost, func(a *Agent) { w.Net.Cut(a.Host, nil) })
 		time.Sleep(20 * time.Second)
-		require.Contains(w, survivor.Log(), "adding server as nonvoter")
 
 		all, command := append(f.replacement, survivor), []string{"operator", "raft", "recover"}
 		each(all, func(a *Agent) { command = append(command, "-peer="+a.Process().ID()+"="+a.rpcAddr()) })
