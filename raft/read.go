@@ -96,7 +96,9 @@ func (n *Node) startReadRound() {
 	r.running, r.queued = r.queued, r.running[:0]
 	r.index = n.log.committed
 	r.round++
-	n.heartbeats()
+	if !n.soleVoter() { // it is a quorum by itself
+		n.heartbeats()
+	}
 	n.finishReadRound()
 }
 

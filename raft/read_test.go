@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/raft"
+	"concord/raft/rafttest"
 )
 
 func (s *server) hasLease() bool {
@@ -127,4 +128,14 @@ func TestLateResponseTakesNoConfirmationOfAReadBack(t *testing.T) {
 	require.Empty(t, s.reads)
 	confirm("c", round)
 	require.Equal(t, []raft.ReadState{{ID: 7, Index: 2}}, s.reads)
+}
+
+// A heartbeat that overtakes a new leader's first entry would depose a leader with another history, since it proves nothing.
+func TestASoleVoterSendsNothingForARead(t *testing.T) {
+	t.Parallel()
+	in := rafttest.NewInterpreter()
+	out := in.Exec("cluster a nonvoters=b\nsettle\nread a 1")
+	require.NotContains(t, out, "error")
+	require.Equal(t, []raft.ReadState{{ID: 1, Index: 2}}, in.Cluster().Server("a").Reads)
+	require.Empty(t, in.Cluster().Network)
 }

@@ -107,7 +107,7 @@ func TestRecoveryWithHalfALogWarns(t *testing.T) {
 	}
 }
 
-// An earlier release keeps no position of its admission, so it elects itself with half a log, until it meets a witness.
+// An earlier release keeps no position of its admission, so it elects itself with half a log.
 func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -118,8 +118,16 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 		hard.Admission = raft.Position{}
 		require.NoError(w, log.Write(wal.Task{HardState: &hard, Mark: &wal.Mark{}}))
 		require.NoError(w, log.Close())
+		each(others, (*Agent).Crash)
+		for _, s := range others { // a witness would take the founder's vote at once
+			require.NoError(w, os.Remove(filepath.Join(s.DataDir, "server/raft/TESTIMONY")))
+			s.Start()
+		}
+		others[0].awaitLeader()
 		founder.Start()
-		w.await("the proof", func() bool { return strings.Contains(founder.Log(), "disk was rolled back") })
+		w.await("the proof at both", func() bool {
+			return strings.Contains(others[0].Log(), "log conflicts") && strings.Contains(others[1].Log(), "log conflicts")
+		})
 		for range 100 { // they are without a leader for a while, and must not take a detour through the founder
 			for _, s := range others {
 				require.NotEqual(w, "old", s.Try("GET", "/v1/kv/env?raw&consistent", "").Body)
@@ -139,9 +147,15 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		require.Equal(w, terms, strings.Count(others[0].Log(), "New leader elected"))
-		require.True(w, reports(founder, "two-clusters")(), "it keeps its own history")
+		for _, s := range append(others, founder) {
+			require.True(w, reports(s, "two-clusters")(), s.Name)
+		}
 
+		speak := w.Net.Add(memnet.Rule{From: founder.Host, Protocol: "tcp", Port: 8300, Loss: 1})
+		time.Sleep(time.Minute)
+		require.True(w, reports(others[0], "two-clusters")(), "it is silent, and still has its own history")
 		founder.Stop()
+		speak()
 		require.NoError(w, os.Rename(founder.DataDir, founder.DataDir+".aside"))
 		founder.Config = append(founder.Config, "bootstrap_expect = 0", "retry_join = "+addresses(others))
 		founder.Start()
