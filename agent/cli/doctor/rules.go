@@ -108,7 +108,8 @@ var rules = []rule{
 		once(blocked(node.RolledBack)), nil,
 		"Start all servers, and ask the doctor again. If there is still no leader, stop all servers. Run " +
 			"'PROGRAM operator raft recover' on each server that was not rolled back, with one -peer for each of those, " +
-			"and start them as it says. Then start the others with empty data directories." + invitation},
+			"and start them as it says. Then start the others with empty data directories. If those have accepted " +
+			"writes since the rollback, first read 'A server was rolled back' in the outage guide." + invitation},
 	{"state-missing", Problem, "A server has moved its damaged state aside, and is stopped or has no leader.",
 		each(blocked(node.StateMissing)), statelessDirectory,
 		"Delete nothing, and start all servers. If there is still no leader, stop them, run " +

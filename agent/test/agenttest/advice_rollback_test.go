@@ -12,7 +12,8 @@ const loggedRollbackRemedy = "start the other servers, and open the server port 
 var rollbackRemedies = []remedy{
 	{"rolled-back", "Start all servers, and ask the doctor again. If there is still no leader, stop all servers. Run " +
 		"'operator raft recover' on each server that was not rolled back, with one -peer for each of those, and start " +
-		"them as it says. Then start the others with empty data directories." + inviteText, []way{
+		"them as it says. Then start the others with empty data directories. If those have accepted writes since the " +
+		"rollback, first read 'A server was rolled back' in the outage guide." + inviteText, []way{
 		{"start the other servers", onlyOpen, func(o *operator) {
 			o.form()
 			leader, followers := o.leader(), o.followers()
