@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -33,11 +35,36 @@ func failover(fail func(*cluster.Process) error) func(*trial, context.Context) e
 		if err := fail(leader); err != nil {
 			return err
 		}
-		return t.timeUntil(ctx, began, func(ctx context.Context, i int) error {
-			put := t.kv(ctx, survivors[i%len(survivors)].HTTP, 1, func(c kvClient, _ int) error { return c.put("probe", value) })
-			return put()(0)
-		})
+		return t.timeUntilWrite(ctx, began, survivors)
 	}
+}
+
+// restart kills all servers, and measures from their start until one has accepted a write. They may start empty.
+func restart(empty bool) func(*trial, context.Context) error {
+	return func(t *trial, ctx context.Context) error {
+		rest(ctx)
+		for _, s := range t.cluster.Servers {
+			if s.Kill(); !empty {
+				continue
+			}
+			if err := os.RemoveAll(filepath.Join(s.Dir, "data")); err != nil {
+				return err
+			}
+		}
+		began := time.Now()
+		for _, s := range t.cluster.Servers {
+			if err := s.Start(ctx); err != nil {
+				return err
+			}
+		}
+		return t.timeUntilWrite(ctx, began, t.cluster.Servers)
+	}
+}
+
+func (t *trial) timeUntilWrite(ctx context.Context, began time.Time, at []*cluster.Process) error {
+	return t.timeUntil(ctx, began, func(ctx context.Context, i int) error {
+		return t.kv(ctx, at[i%len(at)].HTTP, 1, func(c kvClient, _ int) error { return c.put("probe", value) })()(0)
+	})
 }
 
 // hostVanishes measures from the stop of a client agent until DNS has only the other instance of its service.

@@ -121,16 +121,51 @@ func (t *trial) loadedKeys(ctx context.Context) ([]string, error) {
 	return keys, t.loadKeys(ctx, len(keys))
 }
 
+// readers loads the row's keys, and returns a source of clients that read them.
+func (t *trial) readers(ctx context.Context, consistent bool) (func() operation, error) {
+	keys, err := t.loadedKeys(ctx)
+	return t.loadClients(ctx, func(c kvClient, i int) error { return c.get(keys[i*stride%len(keys)], consistent) }), err
+}
+
 func gets(consistent bool) func(*trial, context.Context) error {
 	return func(t *trial, ctx context.Context) error {
-		keys, err := t.loadedKeys(ctx)
+		readers, err := t.readers(ctx, consistent)
 		if err != nil {
 			return err
 		}
-		return t.drive(ctx, t.clients, t.loadClients(ctx, func(c kvClient, i int) error {
-			return c.get(keys[i*stride%len(keys)], consistent)
-		}))
+		return t.drive(ctx, t.clients, readers)
 	}
+}
+
+// loneGets has one client, which shares no round of heartbeats with another.
+func (t *trial) loneGets(ctx context.Context) error {
+	readers, err := t.readers(ctx, false)
+	if err != nil {
+		return err
+	}
+	return t.drive(ctx, 1, readers)
+}
+
+// floodedGets measures reads while far more clients write new keys.
+func (t *trial) floodedGets(ctx context.Context) error {
+	readers, err := t.readers(ctx, false)
+	if err != nil {
+		return err
+	}
+	writers, flood := t.loadClients(ctx, func(c kvClient, i int) error { return c.put(newKey(i), value) }), &load{fail: t.fail}
+	for range t.sized(1000) {
+		flood.clients = append(flood.clients, writers())
+	}
+	flooding, stop := context.WithCancel(ctx)
+	written := make(chan float64)
+	go func() {
+		latencies, took := flood.run(flooding, trialLimit)
+		written <- float64(len(latencies)) / max(took, t.time).Seconds()
+	}()
+	err = t.drive(ctx, t.clients, readers)
+	stop()
+	t.Values[writeRate] = <-written
+	return err
 }
 
 func (t *trial) memoryOfKeys(ctx context.Context) error {

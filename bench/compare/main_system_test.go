@@ -30,8 +30,8 @@ func TestConcordAlone(t *testing.T) {
 	t.Parallel()
 	dir, data := t.TempDir(), t.TempDir()
 	saved := filepath.Join(dir, "raw.json")
-	rows := []string{"put1", "http", bareStoredRow, bareGetRow, bareConsistentRow, "get", "watch-key", "watch-service",
-		"health1000", "dns-srv", "folders", "names-large", "restore"}
+	rows := []string{"put1", "http", bareStoredRow, bareGetRow, bareConsistentRow, "get", "get3-alone", "watch-key",
+		"watch-service", "health1000", "dns-srv", "folders", "names-large", "restore"}
 	var out, progress, again bytes.Buffer
 	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
 		"-rate=20", "-time=200ms", "-clients=2", "-scale=0.002", "-dir", data, "-save", saved}, &out, &progress)
@@ -57,7 +57,7 @@ func TestConcordAlone(t *testing.T) {
 // These rows have default timers, so each waits seconds for its first leader.
 func TestLargeValuesFloodsAndTheSecurePath(t *testing.T) {
 	t.Parallel()
-	for _, row := range []string{largeRow, "flood-read", "flood-agents", "agent-health"} {
+	for _, row := range []string{largeRow, "flood-read", "flood-agents", "agent-health", "get3-flooded", "first-start"} {
 		t.Run(row, func(t *testing.T) {
 			t.Parallel()
 			saved := filepath.Join(t.TempDir(), "raw.json")
@@ -67,7 +67,7 @@ func TestLargeValuesFloodsAndTheSecurePath(t *testing.T) {
 			require.NoError(t, err, "%s", &progress)
 			r, err := loadResults(saved)
 			require.NoError(t, err)
-			for _, m := range r.works()[0].metrics(rate) {
+			for _, m := range r.works()[0].metrics(r.main(r.works()[0])) {
 				require.True(t, r.Samples[0].has(m) || m == diskBytes && cluster.DiskWritten(t.TempDir()) == 0, m)
 			}
 		})

@@ -39,11 +39,12 @@ var (
 		concord: cluster.Concord, base: cluster.Concord, consul: cluster.Consul, etcd: cluster.Etcd}
 )
 
-// metric is a figure with its unit. Less is better, except for the rate and the stored share.
+// metric is a figure with its unit. Less is better, except for the rates and the stored share.
 type metric string
 
 const (
 	rate      metric = "operations/s"
+	writeRate metric = "writes/s" // of the flood beside the operations
 	elapsed   metric = "ms"
 	p50       metric = "p50 ms"
 	p99       metric = "p99 ms"
@@ -96,7 +97,7 @@ func (s sample) failed() bool    { return s.Errors > 0 }
 
 func (s sample) String() string {
 	var parts []string
-	for _, m := range []metric{rate, elapsed, p99, serverCPU, memory, peakMemory, diskBytes, worstWait, bystanderErrors,
+	for _, m := range []metric{rate, writeRate, elapsed, p99, serverCPU, memory, peakMemory, diskBytes, worstWait, bystanderErrors,
 		elections, refused, failed, sentBytes, changeCPU, agentCPU, storedShare, recovery} {
 		if s.has(m) {
 			parts = append(parts, count(s.Values[m])+" "+string(m))
@@ -224,7 +225,7 @@ func (r *results) lead(row string, other role, m metric) spread {
 	for round, own := range ours {
 		switch their := theirs[round]; {
 		case own == 0 || their == 0:
-		case m == rate || m == storedShare:
+		case m == rate || m == writeRate || m == storedShare:
 			ratios = append(ratios, own/their)
 		default:
 			ratios = append(ratios, their/own)
