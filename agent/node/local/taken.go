@@ -43,6 +43,11 @@ func (d *CheckDefinition) collides(other *CheckDefinition) bool {
 	return !d.sameOwner(other) && (d.ID == other.ID || d.ServiceID != "" && other.ServiceID != "")
 }
 
+// YieldsTo tells whether a file's check is renamed, and so kept, if the configuration defines its ID again later.
+func (d *CheckDefinition) YieldsTo(later *CheckDefinition) bool {
+	return d.ServiceID != "" && d.collides(later)
+}
+
 // holder returns another owner's check with the ID of a definition, or nil.
 func (l *State) holder(def *CheckDefinition) *check {
 	if c := l.check(keyOf(def.ID)); c != nil && c.def.collides(def) && !c.def.ofAgent && !isMaintenance(def.ID) &&
@@ -86,7 +91,7 @@ func renameInFiles(services []ServiceDefinition, checks []CheckDefinition) {
 	later := map[key][]*CheckDefinition{}
 	review := func(list []CheckDefinition) {
 		for i := range slices.Backward(list) {
-			if def, id := &list[i], keyOf(list[i].ID); def.ServiceID != "" && slices.ContainsFunc(later[id], def.collides) {
+			if def, id := &list[i], keyOf(list[i].ID); slices.ContainsFunc(later[id], def.YieldsTo) {
 				*def = def.renamed()
 			} else {
 				later[id] = append(later[id], def)
