@@ -55,8 +55,8 @@ var dataFiles = []dataFile{
 	{"serf/peers", "", "Address, name and ID of up to 512 members, also failed ones, which the agent rejoins after a restart."},
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
 	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with its servers, seeds and " +
-		"neighbours. On a server that a recovery replaced, also the successor. It also names former clusters whose " +
-		"data is gone, and on a server of a secondary datacenter the cluster of the primary."},
+		"neighbours. On a server that a recovery replaced, also the successor. On a server of a secondary datacenter, " +
+		"also the cluster of the primary, and its former clusters whose data is gone."},
 	{"serf/founded", "client agents", "The cluster ID, if that cluster began with 'dns_config.stale_if_error' " +
 		"on by default."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},
@@ -73,7 +73,7 @@ var dataFiles = []dataFile{
 		"the index and term up to which it [must catch up](../raft/DESIGN.md#a-voter-that-lost-its-disk) before it campaigns. Never remove it."},
 	{"server/raft/COMMIT", "", "The [stored commit position](../agent/node/datadir/DESIGN.md#the-stored-commit-position), and where the log ends."},
 	{"server/raft/COMMIT.copy", "", "A copy of `COMMIT`. A log that has lost both files counts as corrupt, unless the cluster has no other server."},
-	{"server/raft/TESTIMONY", "", "How far the servers' disks have come, which [exposes a rollback](../raft/DESIGN.md#a-disk-that-went-back). " +
+	{"server/raft/TESTIMONY", "", "How far the disk of each server has come, which [exposes a rollback](../raft/DESIGN.md#a-disk-that-went-back). " +
 		"A damaged file counts as empty."},
 	{"server/raft/*.log", "", "**Secret.** Segments of the Raft log, with the term, the vote and the bootstrap vote."},
 	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments that an earlier release left. The server removes them."},
