@@ -452,8 +452,11 @@ func TestDefinitionsInDoubt(t *testing.T) {
 			`check ID "c" is defined twice in FILE: only the last definition is used. Give each a unique id`}},
 		`{"checks": [{"name": "c", "ttl": "1s"}, {"name": "c", "ttl": "2s"}]}`: {0, []string{
 			`check ID "c" is defined twice in FILE: only the last definition is used. Give each a unique id`}},
-		`{"services": [{"name": "a", "check": {"id": "c", "ttl": "1s"}}, {"name": "b", "check": {"id": "C", "ttl": "1s"}}],
+		`{"services": [{"name": "a", "check": {"id": "c", "ttl": "1s"}}, {"name": "b", "check": {"id": "c", "ttl": "1s"}}],
 			"check": {"name": "C", "ttl": "1s"}}`: {2, nil},
+		`{"services": [{"name": "a", "check": {"id": "c", "ttl": "1s"}}, {"name": "b", "check": {"id": "c", "ttl": "1s"}}],
+			"check": {"name": "c", "ttl": "1s", "service_id": "a"}}`: {2, []string{
+			`check ID "c" is defined twice in FILE: only the last definition is used. Give each a unique id`}},
 		"{\n\"service\": {\"name\": \"a\", \"tags\": [\"caf\xe9\"]}}": {1, []string{
 			"FILE: line 2: this is not text in UTF-8: save the file as UTF-8"}},
 		`{"service": {"name": "a", "address": "::"}}`: {1, []string{`service "a" uses the address of its node, because ` +

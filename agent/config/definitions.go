@@ -84,9 +84,9 @@ func (b *builder) definitions() {
 		if valid {
 			b.accept(file.name, name, a.AcceptService(def))
 		}
-		seen.add(b, "service", def.Key(), definedIn{file: file.name})
+		seen.add(b, "service", def.Key(), "", file.name)
 		for _, c := range def.Checks {
-			seen.addCheck(b, c.ID, def.Key(), file.name)
+			seen.add(b, "check", c.ID, def.Key(), file.name)
 		}
 		p.Services = append(p.Services, def)
 	}
@@ -99,7 +99,7 @@ func (b *builder) definitions() {
 		if err == nil && b.accept(file.name, name, def.Validate()) {
 			b.accept(file.name, name, a.AcceptCheck(def))
 		}
-		seen.addCheck(b, def.Key(), def.ServiceID, file.name)
+		seen.add(b, "check", def.Key(), def.ServiceID, file.name)
 		p.Checks = append(p.Checks, def)
 	}
 	for i, m := range b.watches {
@@ -112,30 +112,31 @@ func (b *builder) definitions() {
 	}
 }
 
-// ids are the last definitions of services and checks, by what they are and their IDs.
-type ids map[[2]string]definedIn
+// ids are the definitions of services and checks, by what they are and their IDs.
+type ids map[[2]string][]definedIn
 
 type definedIn struct {
-	file  string
-	check local.CheckDefinition // only its ID and owner; empty for a service
-}
-
-func (s ids) addCheck(b *builder, id, service, file string) {
-	s.add(b, "check", id, definedIn{file, local.CheckDefinition{ID: id, ServiceID: service}})
+	file string
+	// Only the ID and the owner. A service has no owner, so it replaces its namesakes as a node's check does.
+	def *local.CheckDefinition
 }
 
 // add warns of a definition that replaces an earlier one.
-func (s ids) add(b *builder, what, id string, def definedIn) {
-	place := [2]string{what, strings.ToLower(id)}
-	if other, again := s[place]; again && id != "" && !other.check.YieldsTo(&def.check) {
-		where := "twice in " + def.file
-		if other.file != def.file {
-			where = "in " + other.file + " and in " + def.file
+func (s ids) add(b *builder, what, id, owner, file string) {
+	place, def := [2]string{what, strings.ToLower(id)}, &local.CheckDefinition{ID: id, ServiceID: owner}
+	if id == "" {
+		return
+	}
+	if i := slices.IndexFunc(s[place], func(earlier definedIn) bool { return def.Replaces(earlier.def) }); i >= 0 {
+		where := "twice in " + file
+		if other := s[place][i].file; other != file {
+			where = "in " + other + " and in " + file
 		}
 		b.warnings = append(b.warnings, fmt.Sprintf("%s ID %q is defined %s: only the last definition is used. Give each "+
 			"a unique id", what, id, where))
+		s[place] = slices.Delete(s[place], i, i+1)
 	}
-	s[place] = def
+	s[place] = append(s[place], definedIn{file, def})
 }
 
 // reached gives a service the address of its node, if its own is that of a program that listens everywhere.

@@ -43,9 +43,10 @@ func (d *CheckDefinition) collides(other *CheckDefinition) bool {
 	return !d.sameOwner(other) && (d.ID == other.ID || d.ServiceID != "" && other.ServiceID != "")
 }
 
-// YieldsTo tells whether a file's check is renamed, and so kept, if the configuration defines its ID again later.
-func (d *CheckDefinition) YieldsTo(later *CheckDefinition) bool {
-	return d.ServiceID != "" && d.collides(later)
+// Replaces tells whether a file's earlier check is lost, if the configuration defines its ID again. A node's check is
+// never renamed.
+func (d *CheckDefinition) Replaces(earlier *CheckDefinition) bool {
+	return d.sameOwner(earlier) || earlier.ServiceID == "" && d.collides(earlier)
 }
 
 // holder returns another owner's check with the ID of a definition, or nil.
@@ -91,7 +92,7 @@ func renameInFiles(services []ServiceDefinition, checks []CheckDefinition) {
 	later := map[key][]*CheckDefinition{}
 	review := func(list []CheckDefinition) {
 		for i := range slices.Backward(list) {
-			if def, id := &list[i], keyOf(list[i].ID); slices.ContainsFunc(later[id], def.YieldsTo) {
+			if def, id := &list[i], keyOf(list[i].ID); def.ServiceID != "" && slices.ContainsFunc(later[id], def.collides) {
 				*def = def.renamed()
 			} else {
 				later[id] = append(later[id], def)
