@@ -148,11 +148,29 @@ func TestVoteReturnsToTheOriginal(t *testing.T) {
 			c.until("the original votes again", func() bool { return other.countsOn(original) })
 
 			c.separate(second, other)
+			c.muteWitnesses()
 			c.pass(2 * time.Minute)
 			require.Equal(t, second.cfg.RPCAddr, other.addressOf(second))
 			require.Equal(t, wire.OK, leader.put("a").Code)
 			require.NotEqual(t, wire.OK, other.put("b").Code, "both sides accept writes")
 		})
+	}
+}
+
+// muteWitnesses removes the testimony from the messages that still arrive. A power failure can lose it, and then only
+// the address protects a vote.
+func (c *cluster) muteWitnesses() {
+	lost := c.intercept
+	c.intercept = func(from, to *host, e transport.Envelope) bool {
+		if gone := lost(from, to, e); gone || e.Class != transport.Raft {
+			return gone
+		}
+		m, err := wire.DecodeRaft(e.Payload)
+		require.NoError(c.t, err)
+		m.Reached = raft.Position{}
+		e.Payload = wire.AppendRaft(nil, &m)
+		to.later(func() { to.OnMessage(e) })
+		return true
 	}
 }
 
