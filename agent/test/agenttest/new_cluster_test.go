@@ -96,7 +96,9 @@ type forming struct {
 
 func newForming(w *World) *forming {
 	// The client agent probes rarely, so that it goes on using its server's address however long the election takes.
-	c := w.NewCluster(Spec{Servers: 2, Clients: 1, ClientConfig: `gossip_lan { probe_interval = "1m" }`})
+	// Its write is held for longer than the founding and the slowest election.
+	c := w.NewCluster(Spec{Servers: 2, Clients: 1, Config: `performance { rpc_hold_timeout = "15s" }`,
+		ClientConfig: `gossip_lan { probe_interval = "1m" }`})
 	c.Servers[0].Start()
 	return &forming{Cluster: c, client: c.Clients[0]}
 }
@@ -147,6 +149,8 @@ func (f *forming) replace() string {
 		heal()
 	}
 	f.client.Try("PUT", "/v1/kv/order", "misdirected")
+	read := f.client.Do(patience, "GET", "/v1/kv/order", "")
+	require.Equal(f.w, http.StatusInternalServerError, read.Status, "the other cluster has served a read")
 	return other.Try("GET", "/v1/kv/order?raw", "").Body
 }
 
