@@ -67,7 +67,15 @@ func served(t *testing.T, settings string, signals ...os.Signal) (int, string) {
 	out := &lines{}
 	log := hclog.New(&hclog.LoggerOptions{Output: out, Level: hclog.Info})
 	cfg := rt.Agent
-	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(rt.Watcher(), args, log) }
+	// A lone agent leaves at once. So its leave is held at the first line, or it might end before a second signal is seen.
+	returned := make(chan struct{})
+	held := hclog.New(&hclog.LoggerOptions{Output: out, Level: hclog.Info, Exclude: func(_ hclog.Level, line string, _ ...any) bool {
+		if len(signals) > 1 && strings.Contains(line, "leaving the cluster") {
+			<-returned
+		}
+		return false
+	}})
+	cfg.Log, cfg.Reload = held, func() (daemon.Reloaded, error) { return readAgain(rt.Watcher(), args, log) }
 	p, err := daemon.Start(cfg)
 	require.NoError(t, err)
 	queue := make(chan os.Signal, len(signals))
@@ -78,6 +86,7 @@ func served(t *testing.T, settings string, signals ...os.Signal) (int, string) {
 	(&agentCommand{ui}).banner(cfg, p)
 	require.Contains(t, ui.Stdout(), "Client Addr: (HTTP: ["+cfg.HTTPAddrs[0]+"], HTTPS: -1, ")
 	code := serve(p, rt, queue, log)
+	close(returned)
 	require.NoError(t, p.Close())
 	return code, out.String()
 }
