@@ -226,6 +226,7 @@ func (a *applier) deleteToken(t *Token) {
 		a.delete(useKey(t))
 	}
 	a.dropName(tableTokenSecrets, Fingerprint(t.SecretID), primary)
+	a.markRevoked(Fingerprint(t.SecretID))
 	a.touchToken(t)
 	a.retire(topicToken(Fingerprint(t.SecretID)))
 }

@@ -62,6 +62,8 @@ const (
 	tableTokenUses byte = 0x35 // accessor -> tokenUse
 
 	tableGatewayNames byte = 0x39 // service -> MeshGatewayName
+
+	tableLasting byte = 0x3a // "b" -> Backups; "l" -> Ledger; "t", Fingerprint of a secret -> tokenMark
 )
 
 const (

@@ -84,7 +84,8 @@ var commands = numbered("command", []Command{
 
 	SinceReplacements: nil, // EndTokens.ExpiredBy and TendHistory.Limit
 	SinceOwners:       nil, // no field: it changes which commands are permitted, and what a revert skips
-	SinceBorders:      nil, // DirEntry.TTL; it also changes which commands are permitted
+
+	SinceBorders: new(NoteBackup), // also DirEntry.TTL, and it changes which commands are permitted
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -104,6 +105,9 @@ const SinceOwners = 61
 
 // SinceBorders is known to the servers that ask for mesh:write before a write moves the cluster's border.
 const SinceBorders = 62
+
+// SinceLedger is known to the servers that record backups and restores (tableLasting).
+const SinceLedger = SinceBorders
 
 // sinceEndedKeys is known to the servers whose revert of a prefix skips the keys that ended with their sessions.
 const sinceEndedKeys = SinceOwners
@@ -232,6 +236,7 @@ var queries = numbered("query", []Query{
 	58:        new(HistoryQuery),
 	59:        new(PastQuery),
 	60:        new(RevertQuery),
+	61:        new(BackupsQuery),
 }, typeOf)
 
 // Some queries contain another one, which is one of innerQueries.
@@ -295,6 +300,7 @@ var answers = numbered("answer", []answerKind{
 	46:          valueOf(describeRef, (*Reverted).weight),
 	47:          valueOf(describeRef, alone[*Purged]),
 	48:          valueOf(describeRef, (*Undone).weight),
+	49:          valueOf(describeRef, alone[*Backups]),
 }, func(k answerKind) reflect.Type { return k.is })
 
 // kindChanges is the answer that contains another one, which is one of innerAnswers.
@@ -351,6 +357,8 @@ var tables = [...]func(k, value []byte) (row, error){
 	tableTokenUses: localRow[tokenUse],
 
 	tableGatewayNames: archivedRow[MeshGatewayName],
+
+	tableLasting: lastingRow,
 }
 
 // kinds is such a list.

@@ -41,7 +41,7 @@ func TestEveryKindHasANumber(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, found["apply"], kindsOf(Commands()))
-	inNoMessage := []string{"Replay", "Trial", "Rehearsal", "Weighing", "Preflight"}
+	inNoMessage := []string{"Replay", "Trial", "Rehearsal", "Weighing", "Preflight", "ContentsQuery"}
 	require.ElementsMatch(t, found["run"], append(kindsOf(Queries()), inNoMessage...))
 }
 

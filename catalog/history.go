@@ -280,7 +280,7 @@ func (h *history) raiseHorizon(to Moment) {
 }
 
 // RecordRestore continues the history in a state that a restore has put in place of another one. The records stay, but
-// keys cannot be read at an earlier moment. The restored state decides whether the history is on.
+// keys cannot be read at an earlier moment. The restored state decides whether the history is on (MergeHistory).
 func RecordRestore(txn Txn, before View, index uint64, origin Origin) error {
 	a, old := applier{reader: reader{view: txn}, txn: txn, index: index, unwatched: true}, reader{view: before}
 	a.origin = origin

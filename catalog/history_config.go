@@ -1,11 +1,9 @@
 package catalog
 
 import (
-	"slices"
 	"time"
 
 	"concord/catalog/acl"
-	"concord/catalog/entry"
 	"concord/internal/field"
 )
 
@@ -185,49 +183,4 @@ func HistoryBounds(view View) (all, keys uint64, err error) {
 		all, keys = head.MaxBytes, (&history{historyHead: *head}).room(keyBudget)
 	}
 	return all, keys, r.err
-}
-
-// HistoryEntryKeys returns the range of keys that has the config entry of the history, and no other row.
-func HistoryEntryKeys() (from, to []byte) {
-	from = entryKey(entry.KindHistory, entry.HistoryName)
-	return from, append(slices.Clip(from), 0)
-}
-
-// WantsHistory tells whether a state turns the history on when it is restored.
-func WantsHistory(view View) (bool, error) {
-	r := reader{view: view}
-	return r.wantedHistory() != nil, r.err
-}
-
-// KeepExclusions adds the ExcludePrefixes of an entry to a state that WantsHistory, and that is about to replace the
-// one with that entry. index is that of its archive. It returns the prefixes that the state lacked: those that it has
-// now, and those for which its list has no room.
-func KeepExclusions(txn Txn, index uint64, present *ConfigEntry) (kept, lost []string, err error) {
-	a := applier{reader: reader{view: txn}, txn: txn, index: max(1, index), unwatched: true}
-	was, ok := present.Entry().(*entry.History)
-	if !ok {
-		return nil, nil, nil
-	}
-	old, e := a.configEntry(entry.KindHistory, entry.HistoryName), entry.DefaultHistory()
-	if e.Name = entry.HistoryName; old != nil {
-		e = old.Entry().(*entry.History)
-		e.CreateIndex, e.ModifyIndex, e.Hash = 0, 0, 0
-	}
-	for _, prefix := range was.ExcludePrefixes {
-		switch {
-		case hasAnyPrefix(prefix, e.ExcludePrefixes):
-		case len(e.ExcludePrefixes) < entry.MaxExcluded:
-			e.ExcludePrefixes, kept = append(e.ExcludePrefixes, prefix), append(kept, prefix)
-		default:
-			lost = append(lost, prefix)
-		}
-	}
-	if len(kept) > 0 {
-		merged, err := NewConfigEntry(e)
-		if err != nil {
-			return nil, nil, err
-		}
-		a.putConfigEntry(merged, old)
-	}
-	return kept, lost, a.err
 }

@@ -23,6 +23,8 @@ type SnapshotQuery struct {
 	Level uint8
 	// Keep says that the last page is not the end of the reading: the reader may go back, and sends ReleaseSnapshot.
 	Keep bool
+	// ForRestore says that a restore reads the state that it replaces. No rate limit may prevent that.
+	ForRestore bool
 }
 
 // ReleaseSnapshot returns the query that closes a snapshot. It asks for the empty page behind all tables.
@@ -53,6 +55,8 @@ func (q *SnapshotQuery) Fields(c *field.Coder) {
 	c.Uint8(&q.Level)
 	c.Rare()
 	c.Bool(&q.Keep)
+	c.Rare()
+	c.Bool(&q.ForRestore)
 }
 
 func (*SnapshotQuery) topics() []Topic               { return nil }

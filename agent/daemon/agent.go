@@ -135,8 +135,8 @@ func Start(cfg Config) (*Agent, error) {
 			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.Pool)
 	}
 	for _, step := range []func() error{a.makeRoom, a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
-		a.checkMembers, a.checkAbsence, a.openDisk, a.checkLostACLs, a.openInitial, a.forgetForeign, a.openSockets,
-		a.listenGRPC, a.openNode, a.followKeys, a.followRepair, a.startInitial, a.openMesh, a.openReports,
+		a.checkMembers, a.checkAbsence, a.openDisk, a.keepCopies, a.checkLostACLs, a.openInitial, a.forgetForeign,
+		a.openSockets, a.listenGRPC, a.openNode, a.followKeys, a.followRepair, a.startInitial, a.openMesh, a.openReports,
 		a.openAPIs, a.startVerifier,
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {

@@ -87,6 +87,8 @@ func (a *Agent) certify(ctx context.Context, t node.CertifyTask) *wire.Response 
 	switch p := request.(type) {
 	case *wire.Clients:
 		return a.tellClients(ctx, t.Token, p)
+	case *wire.Copies:
+		return a.actOnCopies(ctx, t.Token, p)
 	case *wire.ListAllKeys:
 		return a.keyringForClient(ctx, t.Token, p.Sealed, false)
 	case *wire.ChangeAllKeys:

@@ -215,12 +215,10 @@ func (e *enroller) introduced(ctx context.Context, q *enrollRequest) (map[string
 	return settings, err
 }
 
-// introducedTokens recognizes the tokens that auto_config has issued, here or in Consul. One that was deleted since a
-// snapshot comes back like any other token: no invitation could replace it, and the intro token has usually expired.
-func introducedTokens() *archive.Credentials {
-	return &archive.Credentials{Optional: true, OfAgent: func(*catalog.Token) bool { return false },
-		OfCluster: func(t *catalog.Token) bool {
-			nodes := t.NodeIdentities
-			return len(nodes) == 1 && t.Description == node.IntroducedDescription(nodes[0].NodeName)
-		}}
+// introducedTokens recognizes the tokens that auto_config has issued, here or in Consul.
+func introducedTokens() archive.Credentials {
+	return archive.Credentials{Cluster: func(t *catalog.Token) bool {
+		nodes := t.NodeIdentities
+		return len(nodes) == 1 && t.Description == node.IntroducedDescription(nodes[0].NodeName)
+	}}
 }

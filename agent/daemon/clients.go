@@ -99,11 +99,10 @@ const countsPatience = 3 * time.Second
 
 // collectClients asks all servers of this datacenter. It fails only if those that respond refuse the token.
 func (a *Agent) collectClients(ctx context.Context, token string, window time.Duration) *wire.Response {
-	var servers []node.KnownServer
-	if err := a.runner.Call(ctx, func(n *node.Node) { servers = n.KnownServers() }); err != nil {
+	servers, err := a.serversByName(ctx)
+	if err != nil {
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}
 	}
-	slices.SortFunc(servers, func(a, b node.KnownServer) int { return cmp.Compare(a.Name, b.Name) })
 	responses := make([]*wire.Response, len(servers))
 	var asking sync.WaitGroup
 	for i, s := range servers {
@@ -117,6 +116,15 @@ func (a *Agent) collectClients(ctx context.Context, token string, window time.Du
 	}
 	asking.Wait()
 	return mergeClients(servers, responses)
+}
+
+func (a *Agent) serversByName(ctx context.Context) ([]node.KnownServer, error) {
+	var servers []node.KnownServer
+	if err := a.runner.Call(ctx, func(n *node.Node) { servers = n.KnownServers() }); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(servers, func(a, b node.KnownServer) int { return cmp.Compare(a.Name, b.Name) })
+	return servers, nil
 }
 
 func mergeClients(servers []node.KnownServer, responses []*wire.Response) *wire.Response {

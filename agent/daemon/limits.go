@@ -228,7 +228,7 @@ func vital(req *wire.Request) bool {
 	case *catalog.TokensQuery:
 		return q.Secret != "" && q.Secret == req.Token && !q.Expanded
 	case *catalog.SnapshotQuery:
-		return q.ACLs || q.Releases() // a refused release would keep the snapshot open
+		return q.ACLs || q.ForRestore || q.Releases() // a refused release would keep the snapshot open
 	}
 	return false
 }

@@ -20,7 +20,6 @@ import (
 	"concord/agent/node"
 	"concord/agent/node/archive"
 	"concord/agent/node/datadir"
-	"concord/agent/node/duty"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/acl"
@@ -156,20 +155,17 @@ func (a *Agent) tokenOf(ctx context.Context, name string) (string, error) {
 	return t.SecretID, nil
 }
 
-// operatorDescription is that of the token in secure/operator-token.
-const operatorDescription = "Operator of the cluster"
-
 // issuedTokens recognizes the kinds of tokens that a secure cluster issues. Those of the servers and the operator
 // have random accessor IDs, and a client agent knows neither secret.
-func issuedTokens() *archive.Credentials {
-	return &archive.Credentials{
-		OfAgent: func(t *catalog.Token) bool {
+func issuedTokens() archive.Credentials {
+	return archive.Credentials{
+		Agent: func(t *catalog.Token) bool {
 			return slices.ContainsFunc(t.NodeIdentities, func(n catalog.NodeIdentity) bool {
 				return t.AccessorID == node.AgentAccessor(n.NodeName, n.Datacenter)
 			})
 		},
-		OfCluster: func(t *catalog.Token) bool {
-			return t.Description == duty.InitialDescription || t.Description == operatorDescription
+		Cluster: func(t *catalog.Token) bool {
+			return t.Description == catalog.InitialDescription || t.Description == catalog.OperatorDescription
 		}}
 }
 
@@ -222,7 +218,7 @@ func (a *Agent) welcomeOperator() {
 		return // it works already, or is at another server
 	}
 	t := &catalog.Token{AccessorID: uuid.NewString(), SecretID: strings.TrimSpace(string(secret)),
-		Description: operatorDescription, CreateTime: time.Now(),
+		Description: catalog.OperatorDescription, CreateTime: time.Now(),
 		Grants: catalog.Grants{Policies: []catalog.Link{{ID: acl.ManagementID}}}}
 	for {
 		err := a.makeToken(t)

@@ -143,6 +143,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	r.members(set, members, foreign)
 	unconfirmedGauges(set, unconfirmed)
 	r.catalog(ctx, set)
+	r.backups(ctx, set)
 	r.autopilot(ctx, set, st.Role == raft.Leader)
 	r.links(ctx, set, st.Role == raft.Leader)
 }

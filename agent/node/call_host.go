@@ -133,10 +133,10 @@ func (h callHost) Resync(datacenter string, server transport.Addr) {
 
 func (h callHost) OtherCluster(req *wire.Request) *wire.Response { return h.n.identity.refusalOf(req) }
 
-// CanServe leaves out a request for the counts of clients at a certain other server.
+// CanServe leaves out a request for a certain other server.
 func (h callHost) CanServe(req *wire.Request) bool {
-	p, counts := req.Procedure.(*wire.Clients)
-	return h.n.server.serves(req) && !(counts && req.At != "" && p.Server != h.n.cfg.ID)
+	to := wire.Addressee(req.Procedure)
+	return h.n.server.serves(req) && (req.At == "" || to == "" || to == h.n.cfg.ID)
 }
 
 // Serve names the cluster already, because the response to a read does not pass through Reply.

@@ -46,6 +46,8 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		delegate[*wire.ListAllKeys](always(acl.Keyring, acl.Read)),
 		delegate[*wire.ChangeAllKeys](always(acl.Keyring, acl.Write)),
 		delegate[*wire.Clients](always(acl.Operator, acl.Read)),
+		delegate[*wire.Copies](always(acl.ACL, acl.Write)),
+		lead(always(acl.ACL, acl.Write), leadership.tellStanding),
 		handle(atAnyServer, firesEvent, (*server).fireFor),
 		lead(free, leadership.renewSession), // it asks itself, when it knows the node of the session
 		lead(free, func(l leadership, c *call, p *wire.Login) { l.beginLogin(c, p.Proof, false) }),

@@ -3,7 +3,6 @@ package node
 import (
 	"slices"
 
-	"concord/agent/node/clusterid"
 	"concord/agent/wire"
 	"concord/catalog"
 )
@@ -25,10 +24,7 @@ func (p *proposals) prepareACLs(w *write) decision {
 	if !s.dedup.ready() { // the state may lack the deletion of a token
 		return retry()
 	}
-	term, own := s.term, uint64(0)
-	if clusterid.ID(step.Origin()).Root() == s.n.Cluster().Root() {
-		own = step.Index
-	}
+	term := s.term
 	return await(querying, func(then func(decision)) {
 		read := func(q catalog.Query, goOn func(*wire.Response)) {
 			s.reads.own(nil, q, func(t *ReadTask) {
@@ -42,7 +38,7 @@ func (p *proposals) prepareACLs(w *write) decision {
 				}
 			})
 		}
-		s.led.InitialACLs.AfterRestore(own, read, func(start *catalog.StartACL) {
+		s.led.InitialACLs.AfterRestore(read, func(start *catalog.StartACL) {
 			w.startACL = start
 			then(pass())
 		})

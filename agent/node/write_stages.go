@@ -101,6 +101,7 @@ type check func(*proposals, *write) decision
 // onArrival are the checks before a write takes room.
 var onArrival = []check{
 	(*proposals).mayRestore,     // a step of a restore needs acl:write
+	(*proposals).ownSnapshot,    // no snapshot of another cluster replaces data unasked
 	(*proposals).knownFormat,    // this release knows the command
 	(*proposals).spareReplicas,  // the deletion of an auth method keeps replicated tokens
 	(*proposals).hasHistory,     // the history is on, if the command needs it

@@ -20,7 +20,7 @@ func EffectOf(p Procedure) Effect {
 	switch p.(type) {
 	case *RaftConfiguration, *RaftConfigurationHere, *Peers, *AutopilotHealth, *UpgradeStatus, *UpgradeStatusHere,
 		*Datacenters, *CoordinateDatacenters, *ListAllKeys, *Clients, *TryAuthMethod, *ReplicationStatus, *WhoAreYou,
-		*PeerLinks:
+		*PeerLinks, *AskStanding:
 		return ReadOnly
 	case *SignLeaf, *SignAuthority: // The servers keep no record of a certificate.
 		return ReadOnly
@@ -32,6 +32,8 @@ func EffectOf(p Procedure) Effect {
 		return Repeatable
 	case *BootstrapPromise, *BootstrapRelease: // They name their attempt, and count for no other.
 		return Repeatable
+	case *Copies: // No copy is made again under its index.
+		return Repeatable
 	case *Login, *Introduce:
 		return Recognized
 	}
@@ -39,10 +41,11 @@ func EffectOf(p Procedure) Effect {
 }
 
 func (r *Request) effect() Effect {
+	copies, _ := r.Procedure.(*Copies)
 	switch keys, changesKeys := r.Procedure.(*ChangeAllKeys); {
 	case r.Command != nil:
 		return Recognized
-	case r.Procedure == nil:
+	case r.Procedure == nil, copies != nil && copies.Action != DeleteCopy:
 		return ReadOnly
 	case changesKeys && len(keys.Sealed) == 0: // Without an operation, it only asks whether the token would do.
 		return ReadOnly

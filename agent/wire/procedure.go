@@ -53,6 +53,8 @@ var procedures = [...]Procedure{
 	31: &UpgradeStatus{},
 	32: &UpgradeStatusHere{},
 	33: &FinishUpgrade{},
+	34: &AskStanding{},
+	35: &Copies{},
 }
 
 // Procedures returns each procedure, without arguments.
@@ -272,6 +274,9 @@ type Reply struct {
 	Stall *Stall
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
+	// Standing answers AskStanding, and Copies the procedure of that name.
+	Standing *Standing
+	Copies   []ServerCopies
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
 	Version uint64
 }
@@ -343,13 +348,14 @@ type columns struct {
 	peer        **PeerRequest
 	age         *time.Duration
 	writes      *[]WriteID
+	action      *uint64
 }
 
 func columnsOf(p Procedure) *columns {
 	c := &columns{id: new(string), address: new(string), set: new([]string), attempt: new(uint64), coordinate: new(*catalog.Coordinate),
 		keyring: new([]byte), event: new(*userevent.Event), proof: new(*Proof), method: new(*catalog.AuthMethod),
 		signing: new(*Signing), authority: new(*catalog.AuthorityConfig), peer: new(*PeerRequest), age: new(time.Duration),
-		writes: new([]WriteID)}
+		writes: new([]WriteID), action: new(uint64)}
 	p.place(c)
 	return c
 }
@@ -399,6 +405,8 @@ func (c *columns) Fields(f *field.Coder) {
 	f.Int64((*int64)(c.age))
 	f.Rare()
 	field.List(f, c.writes, codeWriteID)
+	f.Rare()
+	f.Uint64(c.action)
 }
 
 func appendProcedure(dst []byte, p Procedure) []byte {

@@ -54,6 +54,9 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.Optional(c, &r.Stall)
 	c.Rare()
 	c.Bool(&r.Exposed)
+	c.Rare()
+	field.Optional(c, &r.Standing)
+	field.List(c, &r.Copies, field.Value)
 }
 
 // CATrouble is what the leader's last check of the mesh CA has found.

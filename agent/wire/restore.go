@@ -41,6 +41,15 @@ type Restore struct {
 	// Needs is the number that a server must know to have the records (catalog.Needs). Servers that do not know it refuse
 	// the step, even if they lead.
 	Needs uint8
+
+	// Checked says at the beginning that the agent has compared the archive with the leader's Standing.
+	Checked bool
+	// Initial says at the end that the cluster has served nobody yet, so that its state needs no copy.
+	Initial bool
+	// ReviveTokens and Rebuilds count only from catalog.SinceLedger on, which all servers that ignore them are below.
+	// Rebuilds is the index of the archive if the cluster has no data.
+	ReviveTokens bool
+	Rebuilds     uint64
 }
 
 // Origin is the cluster that the archive is of; empty: it does not tell.
@@ -64,6 +73,11 @@ func (c *Restore) Fields(f *field.Coder) {
 	f.Bytes(&c.Data)
 	f.Uint32(&c.Checksum)
 	f.Uint64(&c.Index)
+	f.Rare()
+	f.Bool(&c.Checked)
+	f.Bool(&c.Initial)
+	f.Bool(&c.ReviveTokens)
+	f.Uint64(&c.Rebuilds)
 }
 
 // AppendRestore appends an encoded restore command to dst.

@@ -139,6 +139,13 @@ groups:
     annotations:
       summary: "The servers of a datacenter lack the data of the cluster that other agents know"
       remedy: "Run 'concord doctor', and check that the volumes of the servers are mounted."
+  - alert: ConcordBackupOverdue
+    expr: max by (job) (consul_snapshot_backup_overdue) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The scheduled backup of a datacenter is overdue"
+      remedy: "Run 'concord snapshot status', and read the log of the job that saves the snapshots."
   - alert: ConcordReplicationFails
     expr: consul_leader_replication_acl_policies_status == 0 or consul_leader_replication_config_entries_status == 0
     for: 2m

@@ -29,7 +29,12 @@ tests:
   - {series: 'consul_cluster_data_gone{instance="a"}', values: '1x10'}
   - {series: 'consul_cluster_data_gone{instance="b"}', values: '1x10'}
   - {series: 'consul_leader_replication_primary_emptied{instance="c"}', values: '1x10'}
+  - {series: 'consul_snapshot_backup_overdue{instance="a"}', values: '1x10'}
+  - {series: 'consul_snapshot_backup_overdue{instance="b"}', values: '1x10'}
   promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordBackupOverdue"})
+    eval_time: 6m
+    exp_samples: [{value: 1}]
   - expr: count(ALERTS{alertstate="firing",alertname="ConcordDataGone"})
     eval_time: 2m
     exp_samples: [{value: 2}]

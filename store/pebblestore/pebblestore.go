@@ -80,6 +80,8 @@ type Store interface {
 	store.KeyScanner // as are its snapshots
 	// Verify reads all files, and reports their damage.
 	Verify(ctx context.Context, pace func(bytes int) error) error
+	// Checkpoint makes a copy of some keys in another directory.
+	Checkpoint(on vfs.FS, dir string, spans []Span) error
 	// Salvage passes each readable record to keep, and returns the ranges of keys that it could not read.
 	Salvage(keep func(key, value []byte) error) ([]Gap, error)
 }
@@ -87,6 +89,7 @@ type Store interface {
 type pebbleStore struct {
 	db      *pebble.DB
 	disk    *disk
+	routes  routes
 	onFatal func(error)
 	opened  atomic.Bool // until then Open tells of a failure
 
@@ -135,7 +138,7 @@ func openStore(dir string, o Options) (*pebbleStore, error) {
 	s := &pebbleStore{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
 	files := &openFiles{FS: o.FS}
 	s.disk, s.dir, s.spilling, s.onDamage = &disk{FS: files, files: files, s: s}, dir, o.spilling, o.OnDamage
-	s.fileSize = fileSizeOn(o.DiskSize)
+	s.routes.disk, s.fileSize = s.disk, fileSizeOn(o.DiskSize)
 	cache := pebble.NewCache(o.CacheSize)
 	defer cache.Unref()
 	options := s.options(o)
@@ -181,7 +184,7 @@ const format = pebble.FormatValueSeparation
 func (s *pebbleStore) options(o Options) *pebble.Options {
 	compactions := newCompactions(s)
 	options := &pebble.Options{
-		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
+		FS: &s.routes, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
 		FormatMajorVersion: format, ReadOnly: o.readOnly, DisableConsistencyCheck: o.readOnly,
 		// If the disk falls behind, commits wait for one flush of all full memtables. So few of them keep that wait short.
 		MemTableStopWritesThreshold: 4,

@@ -98,7 +98,7 @@ func bootstrapACL(q *request) (any, error) {
 	}
 	c := &catalog.BootstrapACL{Reset: q.resetIndex(), Token: catalog.Token{AccessorID: uuid.NewString(),
 		SecretID: body.BootstrapSecret, CreateTime: time.Now().UTC(),
-		Description: "Bootstrap Token (Global Management)"}}
+		Description: catalog.BootstrapDescription}}
 	t, err := writeRecord[catalog.Token](q, c)
 	if err != nil {
 		return nil, err

@@ -72,8 +72,8 @@ type Config struct {
 	SessionTTLMin time.Duration
 	// TempDir has snapshots for a while; empty: the system's folder for such files.
 	TempDir string
-	// Credentials are the tokens that a restore keeps; nil: none.
-	Credentials *archive.Credentials
+	// Credentials are the tokens that a restore keeps.
+	Credentials archive.Credentials
 	// Metrics is the server that the web UI reads its metrics from.
 	Metrics MetricsProxy
 }

@@ -17,7 +17,7 @@ var commonNames = words(`dc datacenter stale consistent leader max_stale max-sta
 	near relay-factor trace`)
 
 // conditions decide whether a write takes place.
-var conditions = words("cas acquire release")
+var conditions = words("cas acquire release dry-run")
 
 // parameter describes a parameter: its value and its effect.
 type parameter struct {
@@ -30,13 +30,14 @@ type parameter struct {
 
 // parameters are all allowed ones, besides the places of Consul Enterprise.
 var parameters = map[string]parameter{
-	"accessor":   {"text", "only changes by the token with this accessor ID, or its first 8 or more characters", 0},
-	"acquire":    {"session", "acquire the lock on the key for this session", 0},
-	"address":    {"text", "the server's address, instead of its ID", 0},
-	"any":        {"flag", "allow a permission if the token has it for at least one name, whatever `Segment` says", 0},
-	"canonical":  {"flag", "return the rules as the servers read them: merged, sorted, and one in each line", 0},
-	"at":         {"index or time", "read the keys as they were then, from the history", 0},
-	"authmethod": {"text", "only results of this auth method", 0},
+	"accessor":      {"text", "only changes by the token with this accessor ID, or its first 8 or more characters", 0},
+	"acquire":       {"session", "acquire the lock on the key for this session", 0},
+	"address":       {"text", "the server's address, instead of its ID", 0},
+	"allow-no-copy": {"flag", "restore even if no server can keep a copy of the replaced state", 0},
+	"any":           {"flag", "allow a permission if the token has it for at least one name, whatever `Segment` says", 0},
+	"canonical":     {"flag", "return the rules as the servers read them: merged, sorted, and one in each line", 0},
+	"at":            {"index or time", "read the keys as they were then, from the history", 0},
+	"authmethod":    {"text", "only results of this auth method", 0},
 	"by": {"text", "of intentions: the side that `name` must match, source or destination; of clients: what to " +
 		"group them by, client (the default), agent, address, token, method or name", 0},
 	"cached": {"flag",
@@ -44,6 +45,7 @@ var parameters = map[string]parameter{
 	"cas": {"number",
 		"check-and-set: write only if the ModifyIndex has this value; 0: only if the record does not exist", 0},
 	"compile-dc":           {"text", "compile as this datacenter would", 0},
+	"confirm":              {"flag", "count the snapshot as a backup only when the client confirms it at `/v1/snapshot/backups`", 0},
 	"connect":              {"flag", "only instances in the service mesh", 0},
 	"consistent":           {"flag", "the leader confirms its leadership with a quorum before it responds", 0},
 	"datacenter":           {"text", "the same as `dc`, and takes precedence over it", 0},
@@ -82,6 +84,7 @@ var parameters = map[string]parameter{
 	"node":                 {"expression", "for nodes whose name matches; in the history, a name", 0},
 	"node-meta":            {"key:value", "only nodes with this metadata; may be repeated", clusterList},
 	"note":                 {"text", "becomes the output of the check", 0},
+	"overwrite":            {"text", "the ID of the cluster whose data the snapshot of another cluster may replace", 0},
 	"passing":              {"flag", "only instances whose checks all pass", clusterList | agentList},
 	"peer":                 {"text", "read what was imported from this peer", clusterList},
 	"pem":                  {"flag", "return only the certificates, as PEM", 0},
@@ -103,6 +106,7 @@ var parameters = map[string]parameter{
 		"the number of other members that also relay each response of a keyring operation", 0},
 	"release":                 {"session", "release the lock that this session holds on the key", 0},
 	"replace-existing-checks": {"flag", "deregister the service's checks that are not in the body", 0},
+	"revive-tokens":           {"flag", "make the tokens valid again that were deleted since the snapshot", 0},
 	"role":                    {"text", "only results with this role", 0},
 	"segment":                 {"text", "only this network segment", clusterList},
 	"separator":               {"text", "cut each name after the first separator that follows the prefix", 0},

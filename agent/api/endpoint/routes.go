@@ -7,6 +7,7 @@ import (
 	"concord/agent/internal/telemetry"
 	"concord/agent/mesh/authority"
 	mesh "concord/agent/mesh/state"
+	"concord/agent/node/archive"
 	"concord/catalog"
 	"concord/catalog/acl"
 	"concord/catalog/health"
@@ -222,9 +223,25 @@ var table = []row{
 	{"GET /v1/status/peers", listRaftPeers, none, is(Blocking, Hashed),
 		"Lists the addresses of the servers", nothing, []string{}},
 
-	{"GET /v1/snapshot", saveSnapshot, writes(acl.ACL), ordinary, "Saves a snapshot, as a backup", nothing, tarball},
-	{"PUT /v1/snapshot", restoreSnapshot, writes(acl.ACL), changes("snapshot"),
-		"Restores a snapshot, which replaces the state of the cluster", payload{"an archive", tarball}, nil},
+	{"GET /v1/snapshot?confirm", saveSnapshot, writes(acl.ACL), ordinary, "Saves a snapshot, as a backup", nothing, tarball},
+	{"PUT /v1/snapshot?overwrite&revive-tokens&allow-no-copy", restoreSnapshot, writes(acl.ACL), changes("snapshot"),
+		"Restores a snapshot, which replaces the state of the cluster. `X-Concord-Undo` has the index for an undo",
+		payload{"an archive", tarball}, nil},
+	{"PUT /v1/snapshot/dry-run?overwrite&revive-tokens&allow-no-copy", previewRestore, writes(acl.ACL), changes("snapshot"),
+		"Reports what a restore would change, and changes nothing", payload{"an archive", tarball}, RestorePreview{}},
+	{"PUT /v1/snapshot/undo/{index}?dry-run&revive-tokens&allow-no-copy", undoRestore, writes(acl.ACL), changes("snapshot"),
+		"Restores the state that the restore at an index has replaced", nothing, nil},
+	{"GET /v1/snapshot/copies", listCopies, writes(acl.ACL), ordinary,
+		"Lists the servers' copies of the states that restores have replaced", nothing, archive.Copies{}},
+	{"GET /v1/snapshot/copy/{index}", downloadCopy, writes(acl.ACL), ordinary, "Saves such a copy as a snapshot", nothing,
+		tarball},
+	{"DELETE /v1/snapshot/copy/{index}", deleteCopy, writes(acl.ACL), changes("snapshot"),
+		"Deletes such a copy at all servers, and tells whether there was one", nothing, true},
+	{"GET /v1/snapshot/backups", readBackups, reads(acl.Operator), ordinary,
+		"Reads the time of the last backup, and whether the next one is overdue", nothing, Backups{}},
+	{"PUT /v1/snapshot/backups", noteBackup, writes(acl.ACL), changes("snapshot"),
+		"Records a backup that was saved with `?confirm`, or the schedule of backups",
+		payload{"an index or an interval", BackupNote{}}, true},
 
 	{"GET /v1/operator/raft/configuration?verification&unconfirmed&ca&stall", readRaftConfiguration, reads(acl.Operator),
 		is(Blocking, Hashed), "Lists the servers in the Raft configuration", nothing, raftAnswer{}},

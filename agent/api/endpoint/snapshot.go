@@ -2,12 +2,10 @@ package endpoint
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 
 	"concord/agent/api/call"
-	"concord/agent/api/survey"
 	"concord/agent/node/archive"
 	"concord/store"
 )
@@ -24,68 +22,49 @@ func (a *API) snapshotSlot() (func(), error) {
 }
 
 func saveSnapshot(q *request) (any, error) {
+	confirms, err := q.flag("confirm")
+	if err != nil {
+		return nil, err
+	}
+	return q.download(func() (*archive.Saved, error) {
+		saved, err := archive.Save(q.ctx(), q.call, q.call.Consistency, q.api.cfg.TempDir)
+		if err == nil {
+			q.call.NoteRead(saved.First)
+		}
+		return saved, archiveFailure(err)
+	}, func(saved *archive.Saved) {
+		if !confirms {
+			q.noteDownload(saved.Meta.Index)
+		}
+	})
+}
+
+// download sends the archive that save has read. It calls completed if the client has taken all of it.
+func (q *request) download(save func() (*archive.Saved, error), completed func(*archive.Saved)) (any, error) {
 	leave, err := q.api.snapshotSlot()
 	if err != nil {
 		return nil, err
 	}
 	var saved *archive.Saved
 	defer func() {
-		if saved == nil || err != nil { // otherwise the download frees the slot
+		if saved == nil { // otherwise the download frees the slot
 			leave()
 		}
 	}()
-	saved, err = archive.Save(q.ctx(), q.call, q.call.Consistency, q.api.cfg.TempDir)
-	if err != nil {
-		return nil, archiveFailure(err)
+	if saved, err = save(); err != nil {
+		return nil, err
 	}
-	q.call.NoteRead(saved.First)
 	return Download{Type: "application/x-gzip", Write: func(w io.Writer) error {
 		defer leave()
 		defer saved.Close()
 		err := saved.Write(w)
 		if err != nil {
 			q.api.log.Error("http: failed to stream snapshot out", "from", q.call.Caller.Address, "error", err)
+		} else if q.ctx().Err() == nil {
+			completed(saved)
 		}
 		return err
 	}}, nil
-}
-
-// restoreSnapshot responds once the whole cluster has the state of the archive in the body. If Concord could not take
-// or use everything, the response says what.
-func restoreSnapshot(q *request) (any, error) {
-	leave, err := q.api.snapshotSlot()
-	if err != nil {
-		return nil, err
-	}
-	defer leave()
-	body, err := q.Body.Open(q.mayRestore)
-	if err != nil {
-		return nil, archiveFailure(err)
-	}
-	q.call.End() // this stops the clock of the timeouts, because the upload may take any time
-	state, err := archive.LoadFor(q.ctx(), q.call, body, q.api.cfg.TempDir)
-	if err != nil {
-		return nil, archiveFailure(err)
-	}
-	defer state.Close()
-	state.Credentials = q.api.cfg.Credentials
-	if err := state.Restore(q.ctx(), q.call); err != nil {
-		return nil, archiveFailure(err)
-	}
-	q.api.log.Info("http: restored a snapshot", "from", q.call.Caller.Address, "id", state.ID, "index", state.Index)
-	found := survey.Of(state)
-	if found.Log(q.api.log, "http"); found.Empty() {
-		return nil, nil
-	}
-	return Raw{Type: "text/plain; charset=utf-8", Bytes: fmt.Appendln(nil, found)}, nil
-}
-
-// mayRestore asks the servers before the body is read.
-func (q *request) mayRestore() error {
-	if !q.api.cfg.ACLs && q.call.RemoteDC == "" {
-		return nil
-	}
-	return archive.Permitted(q.ctx(), q.call)
 }
 
 func archiveFailure(err error) error {
@@ -93,6 +72,9 @@ func archiveFailure(err error) error {
 		return call.NewError(http.StatusServiceUnavailable,
 			"this agent's disk has no room for a temporary copy of the snapshot: "+
 				"free some space, or use another agent ("+err.Error()+")")
+	}
+	if refusal, ok := errors.AsType[archive.Refusal](err); ok {
+		return call.NewError(http.StatusConflict, refusal.Error())
 	}
 	var refused *archive.RequestError
 	if errors.As(err, &refused) {

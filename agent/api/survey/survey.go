@@ -34,8 +34,8 @@ type Survey struct {
 	Misspelt archive.Faults
 	// Replaced are settings of the state before the restore, and what has become of them.
 	Replaced archive.Faults
-	// Revived are tokens that were deleted, and are valid again.
-	Revived archive.Faults
+	// Kept are tokens that the snapshot lacks, and that stay valid. Revoked stay deleted. Revived are valid again.
+	Kept, Revoked, Revived archive.Faults
 
 	accessors   []string // of all revived tokens
 	datacenters []string // of Consul's federation
@@ -44,7 +44,8 @@ type Survey struct {
 // Of surveys a state. Concord has accepted all that is in its own snapshots, so there it only tells what is missing.
 func Of(state *archive.State) *Survey {
 	s := &surveyor{Survey: Survey{Missing: state.Missing, Trimmed: state.Trimmed, Replaced: state.Replaced,
-		datacenters: state.Datacenters(), Revived: state.Revived, accessors: state.RevivedAccessors}, state: state}
+		datacenters: state.Datacenters(), Kept: state.Kept, Revoked: state.Revoked, Revived: state.Revived,
+		accessors: state.RevivedAccessors}, state: state}
 	if state.OfConsul() {
 		s.entries()
 		s.authMethods()
@@ -55,8 +56,11 @@ func Of(state *archive.State) *Survey {
 	return &s.Survey
 }
 
-// RevivedHeading begins the last part of a survey, which is no exception from the snapshot.
-const RevivedHeading = "Warning: These tokens are valid again. The agent's log has the accessor IDs of all:"
+// aboutTokens begins the headings of the last parts of a survey, which are no exceptions from the snapshot.
+const aboutTokens = "Tokens that "
+
+// HasExceptions tells whether the text of a survey names more than tokens.
+func HasExceptions(text string) bool { return text != "" && !strings.HasPrefix(text, aboutTokens) }
 
 // accessorsPerLine keeps a line of the log short enough for syslog.
 const accessorsPerLine = 100
@@ -76,7 +80,11 @@ func (s *Survey) parts() []part {
 			s.Guarded},
 		{"Restored, but logins may fail:", "restored auth methods need BoundAudiences", s.Unbound},
 		{"Settings from before the restore:", "the snapshot lacks settings from before the restore", s.Replaced},
-		{RevivedHeading, "the restore has made deleted tokens valid again", s.Revived},
+		{aboutTokens + "stay valid, although the snapshot lacks them:", "tokens that the snapshot lacks stay valid", s.Kept},
+		{aboutTokens + "stay revoked, unless you restore with -revive-tokens:", "revoked tokens of the snapshot stay revoked",
+			s.Revoked},
+		{aboutTokens + "are valid again (the agent's log has the accessor IDs of all):",
+			"the restore has made deleted tokens valid again", s.Revived},
 	}, func(p part) bool { return len(p.faults) == 0 })
 }
 

@@ -271,29 +271,30 @@ func (c *Client) Read(ctx context.Context, path string, query url.Values) (int, 
 // maxErrorText bounds how much of an error's text is read, in bytes.
 const maxErrorText = 64 << 10
 
-// Stream makes a request of any length, without a limit of time. It returns the body of a successful answer, which the
+// Upload makes a PUT of any length, without a limit of time. It returns the body of a successful answer, which the
 // caller has to close.
-func (c *Client) Stream(method, path string, body io.Reader) (io.ReadCloser, error) {
-	return c.stream(context.Background(), method, path, nil, body)
+func (c *Client) Upload(path string, query url.Values, body io.Reader) (io.ReadCloser, http.Header, error) {
+	return c.stream(context.Background(), http.MethodPut, path, query, body)
 }
 
 // Follow makes a GET whose answer may go on until ctx ends. The caller has to close the body.
 func (c *Client) Follow(ctx context.Context, path string, query url.Values) (io.ReadCloser, error) {
-	return c.stream(ctx, http.MethodGet, path, query, nil)
+	body, _, err := c.stream(ctx, http.MethodGet, path, query, nil)
+	return body, err
 }
 
 func (c *Client) stream(ctx context.Context, method, path string, query url.Values, body io.Reader) (io.ReadCloser,
-	error) {
+	http.Header, error) {
 	resp, err := c.send(ctx, &http.Client{Transport: c.http.Transport}, method, path, query, body)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer resp.Body.Close()
 		out, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
-		return nil, errors.Join(&StatusError{resp.StatusCode, string(out)}, err)
+		return nil, nil, errors.Join(&StatusError{resp.StatusCode, string(out)}, err)
 	}
-	return resp.Body, nil
+	return resp.Body, resp.Header, nil
 }
 
 func (c *Client) send(ctx context.Context, via *http.Client, method, path string, query url.Values, body io.Reader) (*http.Response, error) {

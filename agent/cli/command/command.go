@@ -299,6 +299,8 @@ var allVerbs = [][]verb{
 	servicesVerbs,
 	sessionVerbs,
 	snapshotVerbs,
+	restoreVerbs,
+	snapshotStatusVerbs,
 	tlsVerbs,
 	inviteVerbs,
 	troubleshootVerbs,

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,11 +25,6 @@ var snapshotVerbs = []verb{
 			"auth methods and peerings. It holds no gossip key, and no key of the agent CA. With secure, it is all that " +
 			"new servers need to take over the client agents.",
 		example: "snapshot save backup.snap", setup: snapshotSave},
-	{name: "snapshot restore", usage: "[options] FILE", synopsis: "Restores a snapshot of the servers' state",
-		about: "Atomically replaces the whole state of the servers with that in FILE. Anything that is not in FILE is " +
-			"deleted, except with secure the tokens of the agents and the operator. FILE can also be a Consul snapshot: " +
-			"the command then lists what Concord cannot restore or use.",
-		example: "snapshot restore backup.snap", setup: snapshotRestore},
 	{name: "snapshot inspect", usage: "[options] FILE", synopsis: "Displays information about a snapshot file",
 		about: "Verifies the integrity of FILE, and summarizes its contents. On a terminal it names the kinds of " +
 			"secrets in FILE. For a Consul snapshot it also lists what Concord cannot restore or use.",
@@ -62,6 +57,7 @@ func (c *call) fileArgument() (string, error) {
 // snapshotSave gives the file its name only after it has checked the whole file.
 func snapshotSave(fs *flag.FlagSet) func(*call) error {
 	parts := fs.String("append-filename", "", "Add to the name of FILE: version, dc, or both, separated by a comma.")
+	kept := fs.Uint64("copy", 0, "Save the state that the restore at this index has replaced, and not the present state.")
 	return func(c *call) error {
 		path, err := c.fileArgument()
 		if err == nil && *parts != "" {
@@ -71,7 +67,11 @@ func snapshotSave(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		ignored, secrets := map[string]bool{}, archive.Secrets{}
-		index, err := c.saveTo(context.Background(), path, func(r archive.Record) error {
+		from := "/v1/snapshot"
+		if c.gave("copy") {
+			from = copyPath(*kept)
+		}
+		index, err := c.saveTo(context.Background(), from, path, func(r archive.Record) error {
 			secrets.Note(r)
 			if what := r.Ignored(); what != "" {
 				ignored[what] = true
@@ -82,6 +82,13 @@ func snapshotSave(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		c.ui.Output(fmt.Sprintf("Saved and verified snapshot to index %d", index))
+		if !c.gave("copy") {
+			ctx, cancel := context.WithTimeout(context.Background(), confirmPatience)
+			defer cancel()
+			if err := c.confirmBackup(ctx, index); err != nil && !notFound(err) {
+				c.hint("The cluster may not have recorded this backup: " + err.Error())
+			}
+		}
 		c.tellSecrets(secrets)
 		if len(ignored) > 0 {
 			c.hint("Consul could restore this snapshot, but would ignore: " +
@@ -122,10 +129,10 @@ func (c *call) appendTo(path string, parts []string) (string, error) {
 }
 
 // saveTo saves a snapshot and returns its index. It calls each with the records.
-func (c *call) saveTo(ctx context.Context, path string, each func(archive.Record) error) (uint64, error) {
+func (c *call) saveTo(ctx context.Context, from, path string, each func(archive.Record) error) (uint64, error) {
 	p := c.progress("Saving the snapshot")
 	defer p.end()
-	body, err := c.api.Follow(ctx, "/v1/snapshot", nil)
+	body, err := c.api.Follow(ctx, from, url.Values{"confirm": {""}})
 	if err != nil {
 		return 0, fmt.Errorf("Error saving snapshot: %w", err)
 	}
@@ -170,53 +177,6 @@ func (c *call) openSnapshot() (*os.File, error) {
 	return f, nil
 }
 
-func snapshotRestore(fs *flag.FlagSet) func(*call) error {
-	strict := fs.Bool("strict", false,
-		"Change nothing, and exit with 2, if a record or a field would be left out, or a record would not work.")
-	return func(c *call) error {
-		f, err := c.openSnapshot()
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if *strict {
-			found, err := surveyFile(f)
-			if err != nil {
-				return fmt.Errorf("Error reading snapshot: %w", err)
-			}
-			if len(found.Missing)+len(found.Trimmed)+len(found.Unusable) > 0 {
-				c.ui.Error("Nothing was changed, because of -strict. A restore would report:\n" + found.String())
-				return exit(2)
-			}
-		}
-		return c.restore(f)
-	}
-}
-
-// restore succeeds if the state was replaced, even without some records: scripts must not take it for the old one.
-func (c *call) restore(from io.Reader) error {
-	reportHistory := c.watchHistory()
-	p := c.progress("Restoring the snapshot")
-	defer p.end()
-	answer, err := c.api.Stream(http.MethodPut, "/v1/snapshot", io.TeeReader(from, p))
-	if err != nil {
-		return fmt.Errorf("Error restoring snapshot: %w", err)
-	}
-	defer reportHistory()
-	defer answer.Close()
-	missing, _ := io.ReadAll(io.LimitReader(answer, maxMissing))
-	report := strings.TrimSpace(string(missing))
-	if report == "" || strings.HasPrefix(report, survey.RevivedHeading) {
-		c.ui.Output("Restored snapshot")
-	} else {
-		c.ui.Output("Restored snapshot, with exceptions")
-	}
-	if report != "" {
-		c.ui.Warn(report)
-	}
-	return nil
-}
-
 // surveyFile reads a file from its beginning, and returns there.
 func surveyFile(f *os.File) (*survey.Survey, error) {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
@@ -230,6 +190,3 @@ func surveyFile(f *os.File) (*survey.Survey, error) {
 	_, err = f.Seek(0, io.SeekStart)
 	return survey.Of(state), err
 }
-
-// maxMissing bounds the list of what was not restored.
-const maxMissing = 1 << 20

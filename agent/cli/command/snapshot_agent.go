@@ -2,10 +2,9 @@ package command
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"maps"
+	"net/http"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,7 +20,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/agent/cli/client"
-	"concord/agent/config"
 	"concord/agent/internal/logging"
 	"concord/catalog"
 	"concord/internal/sys/sleep"
@@ -30,7 +29,8 @@ import (
 var backupVerbs = []verb{
 	{name: "snapshot agent", usage: "[options]", synopsis: "Periodically saves snapshots of the servers' state",
 		about: "Saves a snapshot to a directory at each interval, and deletes the oldest. Several instances can run: they " +
-			"elect one to save snapshots, and another takes over if it exits.",
+			"elect one to save snapshots, and another takes over if it exits. The first save is due one interval after the " +
+			"newest file. With ACLs, it exits at its start and prints the policy if the token may not save or lock.",
 		example: "snapshot agent -interval=1h -retain=48 -local-path=/var/backups/concord", files: backupFiles,
 		setup: snapshotAgent},
 }
@@ -43,11 +43,12 @@ type backup struct {
 	retain, failures      int
 	lockKey, service, dir string
 
-	id string // of the registered service
+	id           string      // of the registered service
+	unregistered atomic.Bool // the log has said that the token may not register it
 }
 
 func snapshotAgent(fs *flag.FlagSet) func(*call) error {
-	b := backup{}
+	b := &backup{}
 	fs.DurationVar(&b.interval, "interval", time.Hour, "Interval between snapshots; 0: save one and exit.")
 	fs.StringVar(&b.lockKey, "lock-key", "consul-snapshot/lock", "Key of the lock that elects the active instance.")
 	fs.IntVar(&b.failures, "max-failures", 3,
@@ -73,9 +74,12 @@ func snapshotAgent(fs *flag.FlagSet) func(*call) error {
 		case b.interval < 0 || b.retain < 0 || b.failures < 1:
 			return badUsage("-interval and -retain must not be negative, and -max-failures must be positive")
 		case b.interval == 0:
-			return b.save(context.Background())
+			return b.saveOnce()
 		case fs.Lookup("datacenter").Value.String() != "":
 			return badUsage("Snapshots of another datacenter can only be saved with -interval=0")
+		}
+		if _, err := os.ReadDir(b.dir); err != nil {
+			return fmt.Errorf("Error reading the directory for snapshots: %w", err)
 		}
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -94,6 +98,9 @@ func (w lineWriter) Write(p []byte) (int, error) {
 
 // run takes part until ctx ends.
 func (b *backup) run(ctx context.Context) error {
+	if err := b.checkToken(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	b.log.Info("Snapshot agent running")
 	b.id = b.service + ":" + uuid.NewString()
 	b.showLife()
@@ -118,7 +125,7 @@ func (b *backup) run(ctx context.Context) error {
 // lead waits for the lock, and saves snapshots while this agent holds it.
 func (b *backup) lead(ctx context.Context) error {
 	b.log.Info("Waiting to obtain leadership...")
-	s, err := b.c.api.NewSession("Consul Snapshot Agent", catalog.BehaviorRelease)
+	s, err := b.c.api.NewSession(backupSession, catalog.BehaviorRelease)
 	if err != nil {
 		return err
 	}
@@ -140,17 +147,20 @@ func (b *backup) lead(ctx context.Context) error {
 	}()
 	defer func() { stop(); <-watched }()
 	defer b.hide("/v1/agent/check/deregister/" + b.id + ":saving") // only the leader has it
-	for failures := 0; leading.Err() == nil; sleep.For(leading, b.interval) {
+	b.declare()
+	for failures, pause := 0, b.untilDue(); sleep.For(leading, pause); {
 		err := b.save(leading)
 		if leading.Err() != nil {
 			return nil
 		}
 		b.showSaving(err)
 		if err == nil {
-			failures = 0
+			failures, pause = 0, b.interval
+			b.declare() // an upgrade or a rebuild may have come in between
 			continue
 		}
-		b.log.Error("Snapshot failed (will retry at next interval)", "error", err)
+		pause = min(b.interval, max(time.Minute, b.interval/10))
+		b.log.Error("Snapshot failed, will retry", "in", pause, "error", err)
 		if failures++; failures >= b.failures {
 			return fmt.Errorf("%d consecutive failures: %w", failures, err)
 		}
@@ -161,26 +171,72 @@ func (b *backup) lead(ctx context.Context) error {
 // snapshotName is the name of a snapshot in the folder. The number is the time in nanoseconds.
 var snapshotName = regexp.MustCompile(`^consul-\d{19}\.snap$`)
 
+// files are the names of the snapshots in the folder, in the order of time.
+func (b *backup) files() (names []string, err error) {
+	entries, err := os.ReadDir(b.dir)
+	for _, e := range entries {
+		if snapshotName.MatchString(e.Name()) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// untilDue is the rest of the interval that began with the newest file. If each start saved at once, a few restarts
+// would push out all older backups. A file from the future was named by a wrong clock, and says nothing.
+func (b *backup) untilDue() time.Duration {
+	names, _ := b.files() // the save reports a folder that is unreadable
+	for _, name := range slices.Backward(names) {
+		nanos, _ := strconv.ParseInt(strings.Trim(name, "consul-.snap"), 10, 64)
+		if age := time.Since(time.Unix(0, nanos)); age >= 0 {
+			if age < b.interval {
+				b.log.Info("The newest snapshot is recent", "file", name, "next_in", (b.interval - age).Round(time.Second))
+			}
+			return max(0, b.interval-age)
+		}
+	}
+	return 0
+}
+
+// declare lets the cluster notice when the backups stop.
+func (b *backup) declare() {
+	if err := b.c.expectBackups(b.interval); err != nil && !notFound(err) {
+		b.log.Warn("Failed to declare the schedule of backups", "error", err)
+	}
+}
+
+func (b *backup) saveOnce() error {
+	err := b.save(context.Background())
+	if isStatus(err, http.StatusForbidden) {
+		return b.denied(err)
+	}
+	return err
+}
+
 // save saves a snapshot, and deletes the oldest ones beyond those to keep.
 func (b *backup) save(ctx context.Context) error {
 	id := strconv.FormatInt(time.Now().UnixNano(), 10)
-	if _, err := b.c.saveTo(ctx, filepath.Join(b.dir, "consul-"+id+".snap"), onlyCheck); err != nil {
-		return err
-	}
-	b.log.Info("Saved snapshot", "id", id)
-	if b.retain == 0 {
-		return nil
-	}
-	entries, err := os.ReadDir(b.dir) // in the order of time
+	saved := "consul-" + id + ".snap"
+	index, err := b.c.saveTo(ctx, "/v1/snapshot", filepath.Join(b.dir, saved), onlyCheck)
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !snapshotName.MatchString(e.Name()) })
-	for _, e := range entries[:max(0, len(entries)-b.retain)] {
-		if err := os.Remove(filepath.Join(b.dir, e.Name())); err != nil {
+	b.log.Info("Saved snapshot", "id", id)
+	confirming, cancel := context.WithTimeout(ctx, max(confirmPatience, min(b.interval/10, 30*time.Second)))
+	defer cancel()
+	if err := b.c.confirmBackup(confirming, index); err != nil && !notFound(err) {
+		b.log.Warn("Failed to record the backup in the cluster", "error", err)
+	}
+	names, err := b.files()
+	if err != nil || b.retain == 0 {
+		return err
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return name == saved })
+	for _, name := range names[:max(0, len(names)+1-b.retain)] {
+		if err := os.Remove(filepath.Join(b.dir, name)); err != nil {
 			return err
 		}
-		b.log.Debug("Deleted snapshot", "file", e.Name())
+		b.log.Debug("Deleted snapshot", "file", name)
 	}
 	return nil
 }
@@ -200,7 +256,7 @@ func (b *backup) showLife() {
 			"Check": map[string]any{"CheckID": check, "Name": "Consul Snapshot Agent Alive", "TTL": lifeTTL.String(),
 				"Status": "passing", "DeregisterCriticalServiceAfter": b.forget.String()}})
 	}
-	if err != nil {
+	if denied := isStatus(err, http.StatusForbidden); err != nil && !(denied && b.unregistered.Swap(true)) {
 		b.log.Warn("Failed to update the liveness check", "error", err)
 	}
 }
@@ -230,73 +286,4 @@ func (b *backup) showSaving(failure error) {
 	if err != nil {
 		b.log.Warn("Failed to update the snapshot check", "error", err)
 	}
-}
-
-// backupKeys are the flags for the keys of the section snapshot_agent in files.
-var backupKeys = map[string]string{
-	"http_addr": "http-addr", "token": "token", "datacenter": "datacenter", "ca_file": "ca-file", "ca_path": "ca-path",
-	"cert_file": "client-cert", "key_file": "client-key", "tls_server_name": "tls-server-name",
-	"log.level": "log-level", "log.json": "log-json", "local_storage.path": "local-path",
-	"snapshot.interval": "interval", "snapshot.lock_key": "lock-key", "snapshot.max_failures": "max-failures",
-	"snapshot.retain": "retain", "snapshot.stale": "stale", "snapshot.service": "service",
-	"snapshot.deregister_after": "deregister-after", destinationPath: "local-path",
-}
-
-const (
-	// destinationPath is the successor of local_storage.path.
-	destinationPath = "backup_destinations.local_storage.path"
-	oneDirectory    = "snapshots are saved in one directory, so name only one, and copy the files from there"
-)
-
-// unusedBackupKey tells whether a key without a flag asks for nothing. A facility and a prefix only qualify other keys,
-// which are refused.
-func unusedBackupKey(key, text string) bool {
-	return text == "" || text == "false" || key == "log.syslog_facility" ||
-		strings.HasSuffix(key, "aws_storage.s3_key_prefix") && text == "consul-snapshot"
-}
-
-// backupRemedy says what to do instead of setting an unsupported key.
-func backupRemedy(key string) string {
-	switch {
-	case strings.Contains(key, "local_storage["):
-		return oneDirectory
-	case strings.Contains(key, "_storage"):
-		return "snapshots are saved in the directory local_storage.path"
-	case key == "log.enable_syslog":
-		return "remove it, and collect the log from standard output"
-	case strings.HasPrefix(key, "login."):
-		return "remove it, and set token or -token-file"
-	}
-	return "remove it"
-}
-
-// backupFiles sets the flags that the command line leaves out as the files say.
-func backupFiles(fs *flag.FlagSet) error {
-	given := map[string]bool{}
-	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	paths := slices.Concat(*fs.Lookup("config-file").Value.(*list), *fs.Lookup("config-dir").Value.(*list))
-	values, err := config.Section(paths, "snapshot_agent", destinationPath)
-	if errors.Is(err, config.ErrSeveralValues) {
-		return fmt.Errorf("%w: %s", err, oneDirectory)
-	} else if err != nil {
-		return err
-	}
-	if a, b := values["local_storage.path"], values[destinationPath]; a != nil && b != nil &&
-		fmt.Sprint(a) != fmt.Sprint(b) {
-		return fmt.Errorf("snapshot_agent.local_storage.path differs from the path in backup_destinations: %s", oneDirectory)
-	}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		text := fmt.Sprint(values[key])
-		name, known := backupKeys[key]
-		switch {
-		case !known && unusedBackupKey(key, text):
-		case !known:
-			return fmt.Errorf("snapshot_agent.%s is not supported: %s", key, backupRemedy(key))
-		case !given[name]:
-			if err := fs.Set(name, text); err != nil {
-				return fmt.Errorf("snapshot_agent.%s: %w", key, err)
-			}
-		}
-	}
-	return nil
 }

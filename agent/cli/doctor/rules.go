@@ -283,6 +283,7 @@ var rules = []rule{
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
 		"When you no longer need the limit, run 'PROGRAM config delete -kind rate-limit -name global'."},
 	idleLimitRule,
+	backupOverdueRule,
 	historyShortRule,
 	historyPatternRule,
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
@@ -330,6 +331,7 @@ var rules = []rule{
 		scatteredClient, nil,
 		"See 'PROGRAM operator top -by=token'. If it is one client, limit its token or its CIDR block in a " +
 			"control-plane-request-limit config entry."},
+	noBackupRule,
 	historyOffRule,
 	{"token-local-manager", Note, "A secondary datacenter has a local token with the policy global-management.",
 		localManagers, nil,

@@ -62,6 +62,7 @@ type view struct {
 	limits  []entry.RateLimit
 	history history
 	upgrade endpoint.Upgrade
+	backups endpoint.Backups
 
 	dnsToken     string // why it finds no service
 	ofLeader     leaderFindings
@@ -161,12 +162,13 @@ func look(ctx context.Context, address string, api API) *view {
 		configuration: &v.raft, "/v1/operator/autopilot/health": &v.health,
 		keyrings: &v.keys, "/v1/agent/metrics": &v.metrics,
 		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits, historyStatus: &v.history.HistoryStatus,
-		requestLimits: &v.clientLimits, handshakes: &v.handshakes}
+		requestLimits: &v.clientLimits, handshakes: &v.handshakes, backupsPath: &v.backups}
 	if v.leader == "" {
 		delete(paths, "/v1/operator/autopilot/health") // only a leader knows it, and the agent would wait for one
 		delete(paths, rateLimits)
 		delete(paths, requestLimits)
 		delete(paths, historyStatus)
+		delete(paths, backupsPath)
 	}
 	if v.self.Stats["serf_lan"]["encrypted"] != "true" {
 		delete(paths, keyrings) // there is none, which would be an error in the agent's log

@@ -10,10 +10,16 @@ import (
 type agents struct {
 	checks  []catalog.HealthCheck // serfHealth
 	servers map[string]bool
+	// datacenter is that of the first node that names one.
+	datacenter string
 }
 
 func (a *agents) note(p catalog.Portable) {
 	switch v := p.(type) {
+	case *catalog.Node:
+		if a.datacenter == "" {
+			a.datacenter = strings.Clone(v.Datacenter)
+		}
 	case *catalog.HealthCheck:
 		if v.CheckID == catalog.SerfCheckID {
 			a.checks = append(a.checks, catalog.HealthCheck{Node: strings.Clone(v.Node), Name: strings.Clone(v.Name),

@@ -1,15 +1,12 @@
 package archive
 
 import (
-	"cmp"
-	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
-	"concord/agent/node/clusterid"
 	"concord/catalog"
+	"concord/catalog/acl/policy"
 )
 
 // Credentials recognizes the kinds of tokens that clusters issue themselves. No operator has a copy of the agents'
@@ -19,47 +16,48 @@ import (
 // index does: a restore creates the tokens that it keeps at its own index, and those of the archive have lower ones. So
 // a cluster has issued exactly the tokens that are no older than its last restore.
 type Credentials struct {
-	// OfAgent recognizes the token of a secure cluster's client agent, whose deletion outlasts a restore too. OfCluster
-	// recognizes the others: those of the servers, of the operator, and of auto_config.
-	OfAgent, OfCluster func(*catalog.Token) bool
-	// Optional lets a restore go on if the tokens cannot be read, because the cluster may have none.
-	Optional bool
+	// Agent recognizes the token of a secure cluster's client agent. Cluster recognizes the others: those of the
+	// servers, of the operator, and of auto_config. Each may be nil.
+	Agent, Cluster func(*catalog.Token) bool
 }
 
+func (c Credentials) ofAgent(t *catalog.Token) bool   { return c.Agent != nil && c.Agent(t) }
+func (c Credentials) ofCluster(t *catalog.Token) bool { return c.Cluster != nil && c.Cluster(t) }
+
 var (
-	errTokenKept    = errors.New("it stays valid, beside the tokens of the snapshot")
+	errTokenKept    = errors.New("the cluster has issued it")
 	errTokenDropped = errors.New("it was not kept, because an earlier restore may have brought it from another cluster")
-	errTokenRevoked = errors.New("it was deleted since the snapshot, and stays deleted: to admit that agent again, " +
-		"run `invite` on a server, and restart the agent with the new join secret")
+	errCallerKept   = errors.New("it has restored the snapshot: delete it if you no longer need it")
+	errCallerRights = errors.New("it has restored the snapshot, so it gets the policy " + callerPolicy + ", which has " +
+		callerRules + ": delete that policy if you no longer need it")
 )
 
-// keepCredentials adds the credentials that the cluster has issued to the state, and leaves out revoked ones.
-// Call it after the restore has begun, when no other one can end any more, and before anything uses FirstIndex.
-func (s *State) keepCredentials(ctx context.Context, c Cluster) error {
-	if s.Credentials == nil {
-		return nil
-	}
-	x, index, err := s.newExchange(ctx, c)
-	switch {
-	case err != nil && s.Credentials.Optional:
-		s.Replaced.Add(Record{Type: kindToken}.Kind(), "All", fmt.Errorf("they could not be read (%w), so an agent "+
-			"whose token from auto_config is newer than the snapshot has lost it: remove its auto-config.json, and "+
-			"restart it with a valid intro token. Tokens that were deleted since the snapshot are valid again", err))
-		return nil
-	case err != nil:
-		return fmt.Errorf("read the agents' tokens, which a restore has to keep: %w", err)
+// The policy for a caller whom the archive would lock out.
+const (
+	callerPolicyID = "00000000-0000-0000-0000-00000000c001"
+	callerPolicy   = "builtin/snapshot-restore"
+	callerRules    = `acl = "write"`
+)
+
+// exchangeTokens leaves out the revoked tokens of the archive, and adds the credentials that the cluster has issued,
+// and the caller's token. Call it before anything uses FirstIndex.
+func (s *State) exchangeTokens(now *excerpt) error {
+	x, err := s.newExchange(now)
+	if err != nil {
+		return err
 	}
 	saved, err := s.Read(&catalog.TokensQuery{})
 	if err != nil {
 		return err
 	}
 	x.keepIssued(saved.([]*catalog.Token))
-	x.leaveOutRevoked(saved.([]*catalog.Token))
-	s.revival = x.newRevival(saved.([]*catalog.Token))
-	if len(x.added) > 0 {
-		s.least = index + leap // the writes that come during the restore do not reach it, so it is the restore's index
+	if err := x.leaveOutRevoked(saved.([]*catalog.Token)); err != nil {
+		return err
 	}
-	if err := catalog.ExchangeTokens(s.l.batch, s.FirstIndex(), x.removed, x.added); err != nil {
+	if len(x.added) > 0 {
+		s.least = x.index + leap // the writes that come during the restore do not reach it, so it is the restore's index
+	}
+	if err := errors.Join(catalog.ExchangeTokens(s.l.batch, s.FirstIndex(), x.removed, x.added), x.keepCaller()); err != nil {
 		return err
 	}
 	for _, t := range x.added {
@@ -70,37 +68,59 @@ func (s *State) keepCredentials(ctx context.Context, c Cluster) error {
 
 // exchange decides which tokens a restore removes from the archive, and which ones it adds.
 type exchange struct {
-	s        *State
+	s *State
+	*excerpt
 	present  []*catalog.Token // all that the cluster has
 	restored uint64           // the index of its last restore; 0: there was none
-	own      bool             // the archive is of this cluster, or of one that it has recovered
+	ledger   *catalog.Ledger
 
 	removed, added []*catalog.Token
 	// keptFrom is an index of the archive from which its credentials are known to have outlasted all restores since.
 	keptFrom uint64
 }
 
-// newExchange reads what the cluster has, and also returns its index.
-func (s *State) newExchange(ctx context.Context, c Cluster) (*exchange, uint64, error) {
-	tokens, unread := presentTokens(ctx, c)
-	id, unnamed := clusterOf(ctx, c)
-	epoch, index, err := epochOf(ctx, c)
-	now, saved := clusterid.ID(id), clusterid.ID(s.Cluster)
-	x := &exchange{s: s, present: tokens, restored: epoch.Restore, keptFrom: math.MaxUint64,
-		own: saved != "" && (now == saved || now.Replaces(saved))}
-	if !epoch.Known() { // without an epoch, any token may have come with a restore
+func (s *State) newExchange(now *excerpt) (x *exchange, err error) {
+	x = &exchange{s: s, excerpt: now, restored: now.epoch.Restore, keptFrom: math.MaxUint64}
+	if !now.epoch.Known() { // without an epoch, any token may have come with a restore
 		x.restored = math.MaxUint64
 	}
-	if x.restored <= s.Index {
-		x.keptFrom = 0
+	if x.present, err = catalog.StoredTokens(now); err != nil {
+		return nil, err
 	}
-	return x, index, cmp.Or(unread, unnamed, err)
+	x.ledger, err = catalog.LedgerOf(now, x.restored)
+	return x, err
+}
+
+func (x *exchange) isCaller(t *catalog.Token) bool {
+	return catalog.Fingerprint(t.SecretID) == x.s.Caller
+}
+
+// keepCaller keeps the operator from being locked out.
+func (x *exchange) keepCaller() error {
+	i := slices.IndexFunc(x.present, x.isCaller)
+	if i < 0 || x.present[i].IsGuest() { // there are no ACLs, or the primary datacenter has the token
+		return nil
+	}
+	s, caller := x.s, x.present[i]
+	rules, err := policy.Parse(callerRules)
+	if err != nil {
+		return err
+	}
+	added, granted, err := catalog.KeepCaller(s.l.batch, caller, s.datacenter(), &catalog.Policy{ID: callerPolicyID,
+		Name: callerPolicy, Description: "Lets a token undo its restore", Rules: callerRules, Compiled: rules})
+	switch s.l.needs = max(s.l.needs, catalog.Needs(caller)); {
+	case granted:
+		s.Kept.addToken(caller, errCallerRights)
+	case added && caller.Description != catalog.InitialDescription: // the leader would create that one again
+		s.Kept.addToken(caller, errCallerKept)
+	}
+	return err
 }
 
 // keepIssued goes through the cluster's credentials. One that the archive has too gets its permissions from there.
 func (x *exchange) keepIssued(saved []*catalog.Token) {
 	accessors, secrets := lookUp(saved)
-	ofCluster, ofAgent := x.s.Credentials.OfCluster, x.s.Credentials.OfAgent
+	ofCluster, ofAgent := x.s.Credentials.ofCluster, x.s.Credentials.ofAgent
 	var first, last []*catalog.Token // the report is bounded, and management tokens must not fall off it
 	for _, t := range x.present {
 		if ofCluster(t) {
@@ -112,8 +132,8 @@ func (x *exchange) keepIssued(saved []*catalog.Token) {
 	for _, t := range slices.Concat(first, last) {
 		issued, same, rival := t.CreateIndex >= x.restored, secrets[t.SecretID], accessors[t.AccessorID]
 		switch {
-		case !issued && same == nil:
-			x.note(t, errTokenDropped)
+		case !issued && same == nil && !x.isCaller(t):
+			x.s.Replaced.addToken(t, errTokenDropped)
 		case !issued:
 		case same != nil && same == rival:
 			// The cluster had issued it when it saved the archive, and so all tokens that it had created later.
@@ -126,30 +146,10 @@ func (x *exchange) keepIssued(saved []*catalog.Token) {
 				}
 			}
 			if x.added = append(x.added, t); same == nil {
-				x.note(t, errTokenKept)
+				x.s.Kept.addToken(t, errTokenKept)
 			}
 		}
 	}
-}
-
-// leaveOutRevoked goes through the agents' tokens that only the archive has. If no restore can have dropped one, an
-// operator has deleted it. Otherwise it has to be valid: that is how a rebuilt cluster gets its agents.
-func (x *exchange) leaveOutRevoked(saved []*catalog.Token) {
-	_, secrets := lookUp(x.present)
-	replaced, _ := lookUp(x.added)
-	for _, t := range saved {
-		switch {
-		case !x.s.Credentials.OfAgent(t) || secrets[t.SecretID] != nil || replaced[t.AccessorID] != nil:
-		case x.own && t.CreateIndex >= x.keptFrom:
-			x.removed = append(x.removed, t)
-			x.note(t, errTokenRevoked)
-		}
-	}
-}
-
-// note reports on a token.
-func (x *exchange) note(t *catalog.Token, why error) {
-	x.s.Replaced.Add(Record{Type: kindToken}.Kind(), titleOf(t.Description, t.AccessorID), why)
 }
 
 func lookUp(tokens []*catalog.Token) (byAccessor, bySecret map[string]*catalog.Token) {

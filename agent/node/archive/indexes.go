@@ -1,11 +1,9 @@
 package archive
 
 import (
-	"context"
 	"maps"
 	"strings"
 
-	"concord/agent/wire"
 	"concord/catalog"
 )
 
@@ -111,9 +109,9 @@ func (x *indexes) past() *catalog.PastIndexes {
 }
 
 // keepIndexes adds Consul's indexes to the state, if this is the cluster's first restore: a later one goes back to a
-// state that watchers have left behind. Call it after the restore has begun, when no other one can end any more.
-func (s *State) keepIndexes(ctx context.Context, c Cluster) error {
-	if !s.l.consuls || s.l.indexes.partial || !s.Initial && !neverRestored(ctx, c) {
+// state that watchers have left behind. An initial state needs no epoch.
+func (s *State) keepIndexes(epoch *catalog.Epoch) error {
+	if !s.l.consuls || s.l.indexes.partial || !s.Initial && (!epoch.Known() || epoch.Restore != 0) {
 		return nil
 	}
 	p := s.l.indexes.past()
@@ -125,20 +123,4 @@ func (s *State) keepIndexes(ctx context.Context, c Cluster) error {
 		return err
 	}
 	return s.l.commit()
-}
-
-// neverRestored is false in doubt.
-func neverRestored(ctx context.Context, c Cluster) bool {
-	epoch, _, err := epochOf(ctx, c)
-	return err == nil && epoch.Known() && epoch.Restore == 0
-}
-
-// epochOf reads the cluster's epoch and its index, with a query that needs no permission.
-func epochOf(ctx context.Context, c Cluster) (catalog.Epoch, uint64, error) {
-	read := &wire.Read{Query: &catalog.NodeChecksQuery{Node: "none"}, Consistency: wire.Consistent}
-	resp := c.Do(ctx, &wire.Request{Read: read})
-	if resp.Answer == nil {
-		return catalog.Epoch{}, 0, &RequestError{resp}
-	}
-	return resp.Answer.Epoch, resp.Applied, nil
 }

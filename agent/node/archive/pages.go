@@ -24,6 +24,8 @@ type pages struct {
 	c    Cluster
 	mode wire.Consistency
 	id   string
+	// forRestore exempts the reading from rate limits.
+	forRestore bool
 	// response has the first page. It is nil until open succeeds.
 	response *wire.Response
 	first    *catalog.SnapshotPage
@@ -40,7 +42,7 @@ func (p *pages) open(ctx context.Context) (err error) {
 }
 
 func (p *pages) read(ctx context.Context, cursor []byte) (*wire.Response, *catalog.SnapshotPage, error) {
-	q := &catalog.SnapshotQuery{ID: p.id, Cursor: cursor, Level: level.Newest, Keep: true}
+	q := &catalog.SnapshotQuery{ID: p.id, Cursor: cursor, Level: level.Newest, Keep: true, ForRestore: p.forRestore}
 	resp := p.c.Do(ctx, &wire.Request{Read: &wire.Read{Query: q, Consistency: p.mode}})
 	if resp.Code != wire.OK {
 		return nil, nil, &RequestError{resp}

@@ -35,8 +35,16 @@ func Permitted(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// Restore replaces the state of a cluster, and returns once the leader serves this one.
+// Restore replaces the state of a cluster, and returns once the leader serves this one. It may return a Refusal.
 func (s *State) Restore(ctx context.Context, c Cluster) error {
+	if s.Initial {
+		s.standing = &wire.Standing{}
+	} else if err := s.askStanding(ctx, c); err != nil {
+		return fmt.Errorf("failed to restore snapshot: %w", err)
+	}
+	if err := s.admit(ctx, c); err != nil {
+		return err
+	}
 	r := &restore{c: c, id: uuid.NewString(), needs: s.l.needs}
 	if s.Cluster != "" && len(s.Cluster) < clusterid.MaxLength {
 		r.id += "@" + s.Cluster
@@ -44,6 +52,13 @@ func (s *State) Restore(ctx context.Context, c Cluster) error {
 	if err := r.run(ctx, s); err != nil {
 		r.abort(ctx)
 		return fmt.Errorf("failed to restore snapshot: %w", err)
+	}
+	switch {
+	case s.Initial:
+	case s.standing.Data == "" || s.AllowNoCopy:
+		s.Copy = findCopy(ctx, c, r.begun, r.ended, 1)
+	default:
+		s.Copy = findCopy(ctx, c, r.begun, r.ended, copyPolls)
 	}
 	return nil
 }
@@ -53,26 +68,25 @@ type restore struct {
 	c     Cluster
 	id    string
 	needs uint8
+	// begun and ended are the indexes of the results of the first and the last step.
+	begun, ended uint64
 }
 
 // run carries out a restore. The servers keep their state until the last step.
-func (r *restore) run(ctx context.Context, s *State) error {
-	if err := r.step(ctx, r.encode(wire.Restore{Step: wire.RestoreBegin})); err != nil {
+func (r *restore) run(ctx context.Context, s *State) (err error) {
+	if r.begun, err = r.indexOf(ctx, r.encode(wire.Restore{Step: wire.RestoreBegin, Checked: true})); err != nil {
 		return err
 	}
-	if err := s.keepCredentials(ctx, r.c); err != nil {
-		return err
-	}
-	if err := s.keepIndexes(ctx, r.c); err != nil {
-		return err
-	}
-	if err := s.keepExclusions(ctx, r.c); err != nil {
+	if err := s.takeOver(ctx, r.c); err != nil {
 		return err
 	}
 	r.needs = s.l.needs
-	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1}
+	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1, Initial: s.Initial, ReviveTokens: s.ReviveTokens}
+	if s.standing.Data == "" && !s.continued() {
+		end.Rebuilds = s.Index
+	}
 	chunks := pipeline{r: r}
-	err := overlap(func(pass func([]byte) error) error {
+	err = overlap(func(pass func([]byte) error) error {
 		return s.l.blocks(func(rows []byte) error {
 			chunk := wire.Restore{Step: wire.RestoreChunk, Seq: end.Seq, Data: rows}
 			end.Seq, end.Checksum = end.Seq+1, crc32.Update(end.Checksum, castagnoli, rows)
@@ -82,8 +96,11 @@ func (r *restore) run(ctx context.Context, s *State) error {
 	if err := cmp.Or(err, chunks.await(ctx, 0)); err != nil {
 		return err
 	}
-	s.listRevived(ctx, r.c)
-	return r.step(ctx, r.encode(end))
+	if err := s.listRevokedMeanwhile(ctx, r.c); err != nil {
+		return fmt.Errorf("read the tokens again: %w", err)
+	}
+	r.ended, err = r.indexOf(ctx, r.encode(end))
+	return err
 }
 
 func (r *restore) encode(cmd wire.Restore) []byte {
@@ -102,6 +119,12 @@ func (r *restore) try(ctx context.Context, command []byte) bool {
 // step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once. The
 // failure of a later attempt says nothing about such an earlier one. That may have replaced the client's own token.
 func (r *restore) step(ctx context.Context, command []byte) error {
+	_, err := r.indexOf(ctx, command)
+	return err
+}
+
+// indexOf is step, and returns the index of the result.
+func (r *restore) indexOf(ctx context.Context, command []byte) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	req := &wire.Request{Command: command}
@@ -111,16 +134,29 @@ func (r *restore) step(ctx context.Context, command []byte) error {
 		failure := cmp.Or[error](unknown, &RequestError{resp})
 		switch {
 		case resp.Code == wire.OK && resp.Result.Err == "":
-			return nil
+			return resp.Result.Index, nil
 		case resp.Code == wire.OK:
-			return cmp.Or(unknown, errors.New(resp.Result.Err))
+			return 0, cmp.Or(unknown, errors.New(resp.Result.Err))
 		case resp.Code == wire.Refused, resp.Code == wire.Denied, resp.Why() == wire.ReasonDisksFull:
-			return failure
+			return 0, failure
 		case resp.Code == wire.Unknown:
 			unknown = failure
 		}
 		if !sleep.For(ctx, stepPause) {
-			return failure
+			return 0, failure
+		}
+	}
+}
+
+// persist repeats a read through an election.
+func persist(ctx context.Context, c Cluster, req *wire.Request) *wire.Response {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	for {
+		resp := c.Do(ctx, req)
+		final := resp.Code == wire.OK || resp.Code == wire.Refused || resp.Code == wire.Denied || resp.Code == wire.NoPath
+		if final || !sleep.For(ctx, stepPause) {
+			return resp
 		}
 	}
 }

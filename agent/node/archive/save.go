@@ -139,7 +139,7 @@ func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) (err
 	if err := p.open(ctx); err != nil {
 		return err
 	}
-	id := fmt.Sprintf("%d-%d-%d", p.first.Term, p.first.Index, time.Now().UnixMilli())
+	id := archiveID(p.first.Term, p.first.Index, time.Now())
 	s.First, s.Meta = p.response, Meta{Version: Version, ID: id, Index: p.first.Index, Term: p.first.Term}
 	w := newStateWriter(s.state, s.Meta.Index)
 	if w.t.ttls, err = keyTTLs(ctx, p); err != nil {
@@ -160,6 +160,10 @@ func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) (err
 	}
 	s.Meta.Size, err = w.close()
 	return tempFailure(err)
+}
+
+func archiveID(term, index uint64, at time.Time) string {
+	return fmt.Sprintf("%d-%d-%d", term, index, at.UnixMilli())
 }
 
 func (s *Saved) emptyFile() error {

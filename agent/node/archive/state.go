@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"concord/agent/wire"
 	"concord/catalog"
 )
 
@@ -19,18 +20,24 @@ type State struct {
 	Trimmed Faults
 	// Replaced says what Restore has made of settings of the replaced state that should outlast it.
 	Replaced Faults
+	// Kept are the cluster's tokens that stay valid although the archive lacks them, and Revoked the archive's tokens
+	// that stay deleted.
+	Kept, Revoked Faults
 	// Revived names the first tokens that Restore has made valid again, and RevivedAccessors has all.
 	Revived          Faults
 	RevivedAccessors []string
 	// Initial tells that this is the first state of a cluster, which has answered nobody yet.
 	Initial bool
-	// Credentials are the tokens that Restore keeps of the state that it replaces; nil: none.
-	Credentials *Credentials
+	// Credentials are the tokens that Restore keeps of the state that it replaces.
+	Credentials Credentials
+	Options
+	// Copy is what the servers have kept of the state that Restore has replaced; nil: nothing.
+	Copy *Copy
 
-	l     *load
-	least uint64 // a lower bound for FirstIndex, which a restore sets if it keeps tokens
-
-	revival *revival // from keepCredentials until listRevived
+	l        *load
+	least    uint64 // a lower bound for FirstIndex, which a restore sets if it keeps tokens
+	standing *wire.Standing
+	standby  []*catalog.Token // those of the archive that the cluster has too
 }
 
 // Load reads an archive into a store in dir (as Save does), and checks all of it. It asks no cluster.

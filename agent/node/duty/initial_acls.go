@@ -12,9 +12,6 @@ import (
 	"concord/internal/prng"
 )
 
-// InitialDescription is the description of the initial management token.
-const InitialDescription = "Initial Management Token"
-
 // InitialACLs writes the policies and tokens that every cluster with ACLs has.
 type InitialACLs struct {
 	base
@@ -78,7 +75,7 @@ func (a *InitialACLs) create(l Leadership) { a.propose(l, a.creating(), func(Lea
 func (a *InitialACLs) creating() *catalog.StartACL {
 	start := a.command()
 	start.Tokens = append(start.Tokens, catalog.Token{AccessorID: newUUID(a.rng), SecretID: a.cfg.InitialManagement,
-		CreateTime: a.s.Wall(), Description: InitialDescription,
+		CreateTime: a.s.Wall(), Description: catalog.InitialDescription,
 		Grants: catalog.Grants{Policies: []catalog.Link{{ID: acl.ManagementID}}}})
 	return start
 }
@@ -99,33 +96,28 @@ func (a *InitialACLs) Closing() *catalog.StartACL {
 	return &catalog.StartACL{Closed: true}
 }
 
-// AfterRestore finds the command that starts the ACLs in the state that a restore is about to bring. own is the index
-// of the archive if this cluster has saved it, and otherwise 0. read answers a query from the present state, and does
-// not go on after a failure.
+// AfterRestore finds the command that starts the ACLs in the state that a restore is about to bring. read answers a
+// query from the present state, and does not go on after a failure.
 //
 // Archives do not record which tokens were initial ones, so only the present state can tell that an operator has
-// deleted this one. That lasts if the archive has this cluster's ACLs. In any other, the operator may have no other
-// token.
-func (a *InitialACLs) AfterRestore(own uint64, read func(catalog.Query, func(*wire.Response)),
-	then func(*catalog.StartACL)) {
-	if !a.hasToken() {
+// deleted this one.
+func (a *InitialACLs) AfterRestore(read func(catalog.Query, func(*wire.Response)), then func(*catalog.StartACL)) {
+	switch {
+	case !a.hasToken():
 		then(a.command())
 		return
+	case a.cfg.Closed:
+		then(a.creating())
+		return
 	}
-	read(&catalog.TokensQuery{Accessor: catalog.AnonymousID}, func(anonymous *wire.Response) {
-		if first := tokenIn(anonymous); a.cfg.Closed || first == nil || first.CreateIndex > own {
-			then(a.creating())
-			return
-		}
-		// In this order, a token that is created between the two reads does not look deleted.
-		read(&catalog.InitialTokensQuery{}, func(had *wire.Response) {
-			read(&catalog.TokensQuery{Secret: a.fingerprint()}, func(token *wire.Response) {
-				if tokenIn(token) == nil && slices.Contains(had.Answer.Value.([]string), a.fingerprint()) {
-					then(a.recording())
-				} else {
-					then(a.creating())
-				}
-			})
+	// In this order, a token that is created between the two reads does not look deleted.
+	read(&catalog.InitialTokensQuery{}, func(had *wire.Response) {
+		read(&catalog.TokensQuery{Secret: a.fingerprint()}, func(token *wire.Response) {
+			if tokenIn(token) == nil && slices.Contains(had.Answer.Value.([]string), a.fingerprint()) {
+				then(a.recording())
+			} else {
+				then(a.creating())
+			}
 		})
 	})
 }

@@ -206,7 +206,7 @@ func (m *Machine) applyBatch(entries []raft.Entry, results []catalog.Result) (Ou
 	out := Outcome{Results: results, Applied: m.applied}
 	next, line := &out.Applied, m.line
 	for i := range entries {
-		if batch.Len() >= fullBatch {
+		if batch.Len() >= fullBatch || i > 0 && m.beginsBatch(&entries[i]) {
 			out.Results = out.Results[:i]
 			break
 		}
@@ -302,6 +302,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 		out.Results[i], out.Restored = r, out.Restored || replaced
 		if replaced {
 			m.known.Reset()
+			m.keepReplaced(e.Data, line.floor)
 		}
 		return err
 	}

@@ -56,7 +56,7 @@ func restoreStep(b store.Batch, l *lineage, e *logged, format uint8) (result cat
 	case c.ID == "":
 		why = refuse("a restore needs an ID")
 	case c.Step == wire.RestoreBegin:
-		err = p.begin(b, *l, c.ID)
+		err = p.begin(b, *l, c.ID, raftIndex, format)
 	case c.ID != p.id:
 		why = refuse("restore %s is not under way: another one has begun; restore again", c.ID)
 	case p.done:
@@ -74,11 +74,12 @@ func restoreStep(b store.Batch, l *lineage, e *logged, format uint8) (result cat
 	return catalog.Result{OK: why == "", Err: string(why), Index: l.index(raftIndex)}, replaced, err
 }
 
-func (p *progress) begin(b store.Batch, l lineage, id string) error {
+func (p *progress) begin(b store.Batch, l lineage, id string, raftIndex uint64, format uint8) error {
 	if p.id == id {
 		return nil
 	}
-	return errors.Join(clearHalf(b, !l.upper), b.Set(keyRestore, progress{id: id}.encode()))
+	return errors.Join(catalog.BeginRestore(format, l.txn(b), l.index(raftIndex)), clearHalf(b, !l.upper),
+		b.Set(keyRestore, progress{id: id}.encode()))
 }
 
 // add writes a chunk into the free half. Chunks come in order; one that came before is already there.
@@ -118,12 +119,17 @@ func (p *progress) end(b store.Batch, l *lineage, e *logged, c wire.Restore, for
 		return refuse("index %d of the archive is too large", c.Index), nil
 	}
 	was, before := l.upper, l.view(b)
+	succession := catalog.Succession{Before: before, Former: l.floor, ReviveTokens: c.ReviveTokens}
+	if c.Rebuilds != 0 {
+		succession.Rebuilds = catalog.SavedBy{Cluster: c.Origin(), Index: c.Rebuilds}
+	}
 	if l.index(raftIndex) <= c.Index {
 		l.offset = c.Index + 1 - raftIndex
 	}
 	l.upper, l.floor = !was, l.index(raftIndex)
-	p.done = true
-	return "", errors.Join(l.findLeast(b), catalog.InheritLocks(format, l.txn(b), before, l.floor),
+	p.done, succession.Index = true, l.floor
+	return "", errors.Join(l.findLeast(b), succession.CarryOver(format, l.txn(b)),
+		catalog.InheritLocks(format, l.txn(b), before, l.floor),
 		catalog.RecordRestore(l.txn(b), before, l.floor, from), clearHalf(b, was), b.Set(keyRestore, p.encode()))
 }
 

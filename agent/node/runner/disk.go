@@ -16,6 +16,7 @@ import (
 
 	"concord/agent/node"
 	"concord/agent/node/machine"
+	"concord/agent/node/replaced"
 	"concord/agent/wire"
 	"concord/internal/descriptors"
 	"concord/raft"
@@ -29,6 +30,9 @@ import (
 type Disk struct {
 	Log     *raftlog.Log
 	Machine *machine.Machine
+	// Copies are those of the states that restores have replaced. CopiesErr says why some may be missing.
+	Copies    *replaced.Copies
+	CopiesErr error
 	// BeforeOthers, if set, must succeed before the log names more than one server.
 	BeforeOthers func() error
 
@@ -71,7 +75,8 @@ func OpenMemoryWith(state store.Store, nodeID string) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return open(log, memoryStores{state}, nodeID)
+	copies := replaced.InMemory()
+	return open(&Disk{Log: log, Copies: copies, stores: keepingMemory{memoryStores{state}, copies}}, nodeID)
 }
 
 // OpenDisk opens the log and the state below dir, or makes them. onFatal is called if the disk of the state fails
@@ -112,14 +117,15 @@ func (v Volume) Open(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 		v.LogSizes.Ahead = cmp.Or(v.LogSizes.Ahead, wire.Margin(total)/64)
 	}
 	v.FS, v.reserve = fs, fs.reserve
-	d, err := v.openStores(dir, nodeID, onFatal)
+	d, err := v.openStores(dir, nodeID, fs.FS, onFatal)
 	if err == nil {
 		d.fs = fs
 	}
 	return d, err
 }
 
-func (v Volume) openStores(dir, nodeID string, onFatal func(error)) (*Disk, error) {
+// openStores makes copies on impatient, because a full disk must fail a copy, and not hold the server up.
+func (v Volume) openStores(dir, nodeID string, impatient vfs.FS, onFatal func(error)) (*Disk, error) {
 	if err := makePrivate(dir); err != nil {
 		return nil, err
 	}
@@ -130,20 +136,23 @@ func (v Volume) openStores(dir, nodeID string, onFatal func(error)) (*Disk, erro
 	if v.full {
 		v.freeUnused(dir)
 	}
-	return open(log, &diskStores{volume: v, dir: filepath.Join(dir, "state"), onFatal: onFatal}, nodeID)
+	d := &Disk{Log: log}
+	d.Copies, d.CopiesErr = replaced.InDirectory(private{impatient}, filepath.Join(dir, "replaced"))
+	d.stores = &diskStores{Keeper: d.Copies, volume: v, dir: filepath.Join(dir, "state"), onFatal: onFatal}
+	return open(d, nodeID)
 }
 
 func (v Volume) openLog(dir string) (*raftlog.Log, error) {
 	return raftlog.OpenSized(v.fs(), filepath.Join(dir, "raft"), v.LogSizes)
 }
 
-func open(log *raftlog.Log, stores machine.Stores, nodeID string) (*Disk, error) {
-	d := &Disk{Log: log, stores: stores}
+func open(d *Disk, nodeID string) (*Disk, error) {
+	log := d.Log
 	err := log.Claim(nodeID)
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
-	if d.Machine, err = machine.Open(stores); err != nil {
+	if d.Machine, err = machine.Open(d.stores); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
 	if d.found, err = node.Recover(log, d.Machine); err != nil {
@@ -158,6 +167,7 @@ func (d *Disk) Empty() bool { return d.found.Raft.Applied == 0 && len(d.found.Ra
 // Close flushes and closes both.
 func (d *Disk) Close() error {
 	d.stopWaiting()
+	d.Copies.Close()
 	return errors.Join(d.Machine.Close(), d.Log.Close())
 }
 
@@ -171,6 +181,11 @@ func (d *Disk) stopWaiting() {
 // memoryStores gives a machine stores in memory.
 type memoryStores struct{ first store.Store }
 
+type keepingMemory struct {
+	memoryStores
+	machine.Keeper
+}
+
 // StoresFrom gives a machine a store that is open already.
 func StoresFrom(first store.Store) machine.Stores { return memoryStores{first} }
 
@@ -181,6 +196,7 @@ func (memoryStores) Adopt(store.Store) error      { return nil }
 // diskStores keeps a machine's stores in folders named by number. The file CURRENT names the one that counts. It is
 // replaced atomically, so after a crash there is the old state or the new one.
 type diskStores struct {
+	machine.Keeper
 	volume  Volume
 	dir     string
 	onFatal func(error)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"concord/agent/node/replaced"
 	"concord/raft"
 	"concord/store"
 	"concord/store/raftlog"
@@ -18,7 +19,7 @@ func (v Volume) DryRun(dir, nodeID string, state store.Store) (raftlog.State, ra
 	if err != nil {
 		return raftlog.State{}, raft.InitialState{}, err
 	}
-	d, err := open(log, memoryStores{borrowed{state}}, nodeID)
+	d, err := open(&Disk{Log: log, Copies: replaced.InMemory(), stores: memoryStores{borrowed{state}}}, nodeID)
 	if err != nil {
 		return raftlog.State{}, raft.InitialState{}, err
 	}

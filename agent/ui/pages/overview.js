@@ -5,7 +5,7 @@ import { newestFirst } from "../feed.js";
 import { because, flaps, inWords, lostLast, unseen, urgency } from "../health.js";
 import { anonymous } from "../rights.js";
 import { home, to } from "../route.js";
-import { contact, count, plain } from "../words.js";
+import { ago, contact, count, plain } from "../words.js";
 import { change, folded, runs } from "./changes.js";
 import { flood } from "./clients.js";
 import { rollback, upgradeOf } from "../upgrade.js";
@@ -24,6 +24,7 @@ export const extras = r => ({
   deletions: within("/v1/history?kind=key&deletions=true&limit=3", r.dc),
   load: within("/v1/operator/clients?window=10s", r.dc),
   upgrade: upgradeOf(r.dc),
+  backups: within("/v1/snapshot/backups", r.dc),
 });
 
 /** @param {import("../app.js").View} view */
@@ -39,6 +40,7 @@ export function draw(view) {
     flooder = !outage && flood(view, data.load),
     doubtful = [
       ...(flooder ? [item("warning", flooder)] : []),
+      ...(!outage && data.backups?.Overdue ? [item("warning", "The scheduled backup is overdue. ", lastBackup(data.backups))] : []),
       ...ofPast(health),
       ...of("critical", "degraded", "warning"),
       ...ofCluster(servers, voters),
@@ -64,9 +66,12 @@ export function draw(view) {
       ),
     recent(view),
     state && [h("h2", {}, "Servers"), consensus(state, servers, voters)],
+    state && data.backups && h("p", { "data-key": "backup" }, lastBackup(data.backups)),
     state && data.upgrade?.RollbackTo && h("p", {}, rollback(data.upgrade)),
   ];
 }
+
+const lastBackup = ({ Time }) => (Time ? `The last backup was completed ${ago(Time)}.` : "No backup is recorded.");
 
 /** recent shows the latest changes, because one of them may be the cause of a problem. */
 function recent(view) {

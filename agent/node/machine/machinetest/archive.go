@@ -97,18 +97,19 @@ func (a *Archive) load() error {
 	})
 }
 
-// Commands are the steps that restore the archive. No two restores may have the same ID.
+// Commands are the steps that restore the whole archive, also its revoked tokens. No two restores may have the same ID.
 func (a *Archive) Commands(id string) (steps [][]byte) {
 	add := func(step wire.Restore) {
 		step.ID, step.Needs = id, a.needs
 		steps = append(steps, wire.AppendRestore(nil, &step))
 	}
-	add(wire.Restore{Step: wire.RestoreBegin})
+	add(wire.Restore{Step: wire.RestoreBegin, Checked: true})
 	sum := uint32(0)
 	for i, chunk := range a.chunks {
 		add(wire.Restore{Step: wire.RestoreChunk, Seq: uint64(i), Data: chunk})
 		sum = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), chunk)
 	}
-	add(wire.Restore{Step: wire.RestoreEnd, Seq: uint64(len(a.chunks)), Checksum: sum, Index: a.Index})
+	add(wire.Restore{Step: wire.RestoreEnd, Seq: uint64(len(a.chunks)), Checksum: sum, Index: a.Index,
+		ReviveTokens: true})
 	return steps
 }
