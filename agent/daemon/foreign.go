@@ -12,6 +12,7 @@ import (
 
 	"concord/agent/api/admission"
 	"concord/agent/api/endpoint"
+	"concord/agent/daemon/consulagents"
 	"concord/agent/mesh/authority/vault"
 	"concord/agent/node"
 	"concord/agent/wire"
@@ -106,14 +107,20 @@ func (f *foreign) serverConn(c net.Conn, first byte) bool {
 	return to != nil && (*to).ServerConn(c, first)
 }
 
+// gossipConn and datagram drop Consul's gossip at a client agent. Consul's agents go on sending it to a host that has
+// switched, until they have forgotten that host.
 func (f *foreign) gossipConn(c net.Conn, first byte) bool {
-	to := f.agents.Load()
-	return to != nil && (*to).GossipConn(c, first)
+	if to := f.agents.Load(); to != nil {
+		return (*to).GossipConn(c, first)
+	}
+	return consulagents.IsGossip(first)
 }
 
 func (f *foreign) datagram(p []byte, from netip.AddrPort) bool {
-	to := f.agents.Load()
-	return to != nil && (*to).Datagram(p, from)
+	if to := f.agents.Load(); to != nil {
+		return (*to).Datagram(p, from)
+	}
+	return consulagents.IsGossip(p[0])
 }
 
 func (f *foreign) atWAN(first byte, from string) bool {
@@ -144,6 +151,7 @@ func (h host) Logger() hclog.Logger     { return h.log }
 func (h host) Wanted() *bool            { return h.cfg.ConsulAgents }
 func (h host) Node() node.Config        { return h.cfg.Node }
 func (h host) Certs() *certs.Store      { return h.certs }
+func (h host) Loading() bool            { return h.initial.loading.Load() }
 func (h host) Enrolls() bool            { return h.enrolls() }
 
 func (h host) HandshakeTimeout() time.Duration { return h.cfg.RPC.HandshakeTimeout }

@@ -106,6 +106,9 @@ func (a *Agent) publicBlocker(n *node.Node) string {
 	if a.renewer.refusal.Load() != nil {
 		return endpoint.CredentialsRefused
 	}
+	if a.isolatingKeyring(n) != "" {
+		return endpoint.KeyringDiffers
+	}
 	kind := a.blocker(n).Kind
 	if st, _ := n.RaftStatus(); len(st.Config.Servers) == 0 && !a.cfg.Node.SetAside && kind != node.FoundingRefused {
 		return ""

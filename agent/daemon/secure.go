@@ -65,13 +65,19 @@ func Enter(ctx context.Context, cfg *Config, secret admission.Secret) error {
 // forgetCluster prepares a used data directory without credentials for an admission, which may be to another cluster.
 // A client agent keeps its services. A server's log could be that of other keys.
 func forgetCluster(cfg *Config) error {
-	switch {
-	case !admission.In(cfg.DataDir).Exists():
-		return fmt.Errorf("secure: %s contains the data of an agent of another cluster: use an empty -data-dir",
-			cfg.DataDir)
+	const page = `Follow "Secure a running cluster" in the manual`
+	_, err := os.Lstat(filepath.Join(cfg.DataDir, "serf"))
+	switch open := !admission.In(cfg.DataDir).Exists(); {
+	case open && cfg.Node.Server:
+		return fmt.Errorf("secure: %s has the data of a server that runs without secure, which cannot be turned on in "+
+			"place. Keep the directory, and start without secure to go on as before. %s: new secure servers load a "+
+			"snapshot of this data as initial.snap", cfg.DataDir, page)
+	case open && !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("secure: %s is of an agent that runs without secure. %s: once the servers are secure, move "+
+			"only its directory serf aside, so that the agent keeps its services", cfg.DataDir, page)
 	case cfg.Node.Server:
-		return fmt.Errorf("secure: %s has lost the file secure/member.json: restore it, or use an empty -data-dir "+
-			"and join again", cfg.DataDir)
+		return fmt.Errorf("secure: %s has lost the file secure/member.json: restore it. If the other servers have a "+
+			"leader, you can instead move the directory aside, and join with a new join secret", cfg.DataDir)
 	}
 	for _, name := range []string{node.SavedCluster, node.SavedPeers, node.SavedKeyring} {
 		if err := os.Remove(filepath.Join(cfg.DataDir, "serf", name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

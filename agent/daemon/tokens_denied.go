@@ -44,13 +44,7 @@ func (a *Agent) dnsDenial(ctx context.Context) (string, error) {
 	if len(a.cfg.DNSAddrs) == 0 {
 		return "", nil
 	}
-	which, secret := "the anonymous token", ""
-	if t := a.tokens.now.Load(); t.DNS != "" {
-		which, secret = "the dns token", t.DNS
-	} else if t.Default != "" {
-		which, secret = "the default token", t.Default
-	}
-	rights, err := (&authorizedAgent{agent: a, token: a.fingerprintOf(secret)}).rights(ctx)
+	which, rights, err := a.dnsRights(ctx)
 	if denied := new(catalog.Denied); errors.As(err, &denied) {
 		return which + ", which does not exist or has expired", nil
 	} else if err != nil {
@@ -62,6 +56,18 @@ func (a *Agent) dnsDenial(ctx context.Context) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+// dnsRights names the token of DNS, and resolves it.
+func (a *Agent) dnsRights(ctx context.Context) (which string, rights *catalog.Rights, err error) {
+	which, secret := "the anonymous token", ""
+	if t := a.tokens.now.Load(); t.DNS != "" {
+		which, secret = "the dns token", t.DNS
+	} else if t.Default != "" {
+		which, secret = "the default token", t.Default
+	}
+	rights, err = (&authorizedAgent{agent: a, token: a.fingerprintOf(secret)}).rights(ctx)
+	return which, rights, err
 }
 
 func denialGauges(set telemetry.Set, denials []local.Denial) {

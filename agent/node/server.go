@@ -392,7 +392,11 @@ func (s *server) onRole(c raft.RoleChange) {
 		var why []any
 		if c.Role == raft.PreCandidate {
 			why = []any{"last-leader", s.quorum.lastLeader(), "reason", s.quorum.whyCampaign()}
-			s.n.log(Warn, "raft", "heartbeat timeout reached, starting election", why...)
+			level := Warn
+			if s.quorum.leader == "" { // each cluster begins so
+				level = Info
+			}
+			s.n.log(level, "raft", "heartbeat timeout reached, starting election", why...)
 		}
 		s.n.log(Info, "raft", "entering "+roleNames[c.Role]+" state: term="+fmt.Sprint(c.Term), why...)
 	}

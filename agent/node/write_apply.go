@@ -32,7 +32,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	s.hasApplied(last.Index, last.Term)
 	s.raft.Applied(s.n.now, last.Index)
 	s.dedup.applied(last.Term, d.Outcome.Stamped)
-	s.followHistory(&d.Outcome.Applied)
+	s.followHistory(&d.Outcome.Applied, d.Outcome.Restored)
 	s.levels.applied(&d.Outcome.Applied)
 	s.proposals.applied(entries, &d.Outcome)
 	s.watches.touched(d.Outcome.Topics)
@@ -47,9 +47,10 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	s.reads.release()
 }
 
-// followHistory passes the history's settings in the applied state to those who keep the history.
-func (s *server) followHistory(a *machine.Applied) {
-	if s.history.on && !a.History && s.replay.done {
+// followHistory passes the history's settings in the applied state to those who keep the history. A restore turns
+// the history off only in a cluster without data.
+func (s *server) followHistory(a *machine.Applied, restored bool) {
+	if s.history.on && !a.History && s.replay.done && !restored {
 		s.n.log(Warn, "server", "history is off, and its records are deleted")
 	}
 	s.history.applied(a)
@@ -74,7 +75,7 @@ func (s *server) raftIndex(index uint64) uint64 { return index - min(index, s.of
 
 // onRestored reacts to an operator's restore: it wakes all watchers, and live nodes register themselves again.
 func (s *server) onRestored() {
-	s.n.log(Warn, "server", "the state was restored from a snapshot")
+	s.n.log(Info, "server", "the state was restored from a snapshot")
 	s.watches.all()
 	s.noteTopics([]catalog.Topic{{Kind: catalog.TopicAutopilot}, {Kind: catalog.TopicConfigEntries, Name: entry.Bound}})
 	s.led.OnRestore()
@@ -120,7 +121,7 @@ func (s *server) onInstalled(d *ApplyDone) {
 	s.carryOut(s.repair.OnInstalled())
 	s.dedup.applied(meta.Term, true)
 	s.offset = d.Applied.Offset
-	s.followHistory(&d.Applied)
+	s.followHistory(&d.Applied, false)
 	s.levels.applied(&d.Applied)
 	s.hasApplied(meta.Index, meta.Term)
 	s.raft.ChunkWritten(s.n.now, w, nil)

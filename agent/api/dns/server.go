@@ -63,6 +63,9 @@ func (s *Server) Reload(cfg Config) {
 	s.cfg.Store(&cfg)
 }
 
+// Config is the configuration in force.
+func (s *Server) Config() Config { return *s.cfg.Load() }
+
 // portDraws bounds the search for a port that is free for both TCP and UDP.
 const portDraws = 20
 

@@ -74,6 +74,7 @@ const BlockerHeader = "X-Concord-Blocker"
 // The blockers that package node does not know, because connections are not its concern.
 const (
 	KeyRefused         = "key-refused"
+	KeyringDiffers     = "keyring-differs"
 	CertificateRefused = "certificate-refused"
 	CredentialsRefused = "credentials-refused"
 )

@@ -121,6 +121,7 @@ var parameters = map[string]parameter{
 	"source-type": {"text", "the kind of the source", 0},
 	"stale":       {"flag", "allow a stale read, which any server can serve, even without a leader", 0},
 	"tag":         {"text", "only results with this tag; may be repeated", clusterList | agentList},
+	"type":        {"A, AAAA or SRV", "the type of the DNS query", 0},
 	"to":          {"index or time", "only changes until then", 0},
 	"token":       {"text", "the secret of an ACL token; prefer a header, because URLs are often logged", 0},
 	"ttl":         {"duration", "the key expires after this time, unless it is written again", 0},

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"slices"
 
+	dnsapi "concord/agent/api/dns"
 	"concord/agent/internal/expiry"
 	"concord/agent/internal/telemetry"
 	"concord/agent/mesh/authority"
@@ -146,6 +147,8 @@ var table = []row{
 	{"GET /v1/agent/ready?voter", readReadiness, none, is(ofAgent),
 		"Fails with 503 unless this agent is ready. It asks no server. `X-Concord-Blocker` may name the cause",
 		nothing, true},
+	{"GET /v1/agent/dns/explain/{name}?type", explainDNS, reads(acl.Node, acl.Service), ordinary,
+		"Says why this agent's DNS includes or omits each instance of a service", nothing, dnsapi.Explanation{}},
 	{"GET /v1/agent/host", readHost, reads(acl.Operator), is(ofAgent),
 		"Reads memory, CPU and disk of this host", nothing, object{}},
 	{"PUT /v1/agent/reload", reloadAgent, writes(acl.Agent), changes("node", ofAgent),

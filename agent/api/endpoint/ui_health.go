@@ -2,11 +2,13 @@ package endpoint
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"slices"
 	"strings"
 
 	"concord/agent/api/call"
+	dnsapi "concord/agent/api/dns"
 	"concord/agent/wire"
 	"concord/catalog"
 	"concord/catalog/acl"
@@ -17,6 +19,8 @@ import (
 type nameServer interface {
 	// OnlyPassing is dns_config.only_passing. It needs no permission, because DNS responses show it.
 	OnlyPassing() bool
+	// ExplainDNS says why DNS includes or omits each instance of a name. datacenter counts for the bare name of a service.
+	ExplainDNS(ctx context.Context, name, datacenter string, kind uint16) (*dnsapi.Explanation, error)
 }
 
 // What a verdict could not take into account.

@@ -57,7 +57,6 @@ func examine(fs *flag.FlagSet) func(*call) error {
 		}
 		wrong := false
 		for i := range found {
-			found[i].Remedy = strings.ReplaceAll(found[i].Remedy, "PROGRAM", version.Program())
 			wrong = wrong || found[i].Severity != doctor.Note
 		}
 		if err := c.findings(found, *asJSON); err != nil {
@@ -120,6 +119,9 @@ func agentsAt(at client.Options, addresses []string) (map[string]doctor.API, err
 }
 
 func (c *call) findings(found []doctor.Finding, asJSON bool) error {
+	for i := range found {
+		found[i].Remedy = strings.ReplaceAll(found[i].Remedy, "PROGRAM", version.Program())
+	}
 	if asJSON {
 		return c.printJSON(found, "  ")
 	}

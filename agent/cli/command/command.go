@@ -287,6 +287,7 @@ var allVerbs = [][]verb{
 	keyringVerbs,
 	kvVerbs,
 	maintVerbs,
+	explainVerbs,
 	lockVerbs,
 	loginVerbs,
 	migrateVerbs,

@@ -136,6 +136,9 @@ func (c *call) printWayBack(records []catalog.HistoryRecord) {
 			c.warnOfMissingChecks(r)
 		case r.Kind == "service" && r.Op == "delete" && r.Registration == nil:
 			c.ui.Output("The record has neither its definition nor its checks. Register it from its own file.")
+		case r.Kind == "snapshot":
+			c.ui.Output("While the servers have the replaced state, this undoes the restore:\n    " +
+				c.commandLine("snapshot undo", fmt.Sprint(r.Index)))
 		case r.Cause == "replication":
 			c.ui.Output("This is a replica. Undo the change in the primary datacenter, by the index that it has there.")
 		case len(records) == 1 && slices.Contains([]string{"entry", "policy", "role"}, r.Kind) &&
@@ -239,7 +242,7 @@ func undoHistory(fs *flag.FlagSet) func(*call) error {
 		}
 		switch {
 		case err != nil:
-			return c.undoFailure(index, err, *format != "json")
+			return c.undoRefused(index, err, *dryRun, *format)
 		case *format == "json":
 			return c.indented(out)
 		}
@@ -256,8 +259,8 @@ func (c *call) undo(index uint64, dryRun bool) (out undone, err error) {
 	return out, err
 }
 
-// undoFailure explains a refusal. With advice, it also prints the way back for keys and services.
-func (c *call) undoFailure(index uint64, err error, advice bool) error {
+// undoRefused reverts keys, which have a route of their own. It explains any other refusal, with the way back.
+func (c *call) undoRefused(index uint64, err error, dryRun bool, format string) error {
 	var refusal *client.StatusError
 	if !errors.As(err, &refusal) || refusal.Code >= http.StatusInternalServerError || refusal.Code == http.StatusGone {
 		return c.historyFailure(err)
@@ -266,10 +269,14 @@ func (c *call) undoFailure(index uint64, err error, advice bool) error {
 	if p, err := c.recordsAt(index, ""); err == nil {
 		records = p.records
 	}
+	if in, ok := revertOf(records); ok && refusal.Code == http.StatusBadRequest {
+		in.DryRun = dryRun
+		return c.undoKeys(in, format)
+	}
 	c.ui.Error("Error! " + line(logging.OneLine(refusal.Body)))
-	if advice && refusal.Code == http.StatusBadRequest {
+	if format != "json" && refusal.Code == http.StatusBadRequest {
 		c.printWayBack(slices.DeleteFunc(records, func(r catalog.HistoryRecord) bool {
-			return r.Kind != "key" && r.Kind != "service" && r.Kind != "node"
+			return r.Kind != "key" && r.Kind != "service" && r.Kind != "node" && r.Kind != "snapshot"
 		}))
 	}
 	return exit(1)

@@ -20,24 +20,41 @@ var migrateVerbs = []verb{{
 		"of all\n  servers to check their settings, too. The token is sent to all of them, and must be a management " +
 		"token.\n\n  Exit codes: 0 if you can go on, 2 if there is a problem, 1 if the check could not be made.",
 	example: "migrate check -accept federation", setup: migrateCheck,
-}}
+}, cutoverVerb}
+
+// migrationCheck has the flags of the check.
+type migrationCheck struct {
+	at                  client.Options
+	accepted, agentArgs list
+}
+
+func newMigrationCheck(fs *flag.FlagSet) *migrationCheck {
+	m := new(migrationCheck)
+	m.at.Flags(fs)
+	fs.Var(&m.agentArgs, "agent-arg", "Argument of the Consul agent on this host, such as -config-dir=/etc/consul.d, to "+
+		"find settings that Concord reads differently. Give it once for each argument.")
+	fs.Var(&m.accepted, "accept", "Name of a problem to report as a note only. May be given more than once.")
+	return m
+}
+
+func (m *migrationCheck) validate() error {
+	for _, name := range m.accepted {
+		if !slices.Contains(migrate.Problems(), name) {
+			return badUsage("-accept %s: the problems are %s", name, strings.Join(migrate.Problems(), ", "))
+		}
+	}
+	return nil
+}
 
 func migrateCheck(fs *flag.FlagSet) func(*call) error {
-	var at client.Options
-	at.Flags(fs)
-	var accepted, agentArgs list
-	fs.Var(&agentArgs, "agent-arg", "Argument of the Consul agent on this host, such as -config-dir=/etc/consul.d, to "+
-		"find settings that Concord reads differently. Give it once for each argument.")
-	fs.Var(&accepted, "accept", "Name of a problem to report as a note only. May be given more than once.")
+	m := newMigrationCheck(fs)
 	asJSON := fs.Bool("json", false, "Print a list of findings in JSON, each with Name, Severity, What and Remedy.")
 	return func(c *call) error {
-		for _, name := range accepted {
-			if !slices.Contains(migrate.Problems(), name) {
-				return badUsage("-accept %s: the problems are %s", name, strings.Join(migrate.Problems(), ", "))
-			}
+		if err := m.validate(); err != nil {
+			return err
 		}
-		at.Network = c.http.Network
-		agents, err := agentsAt(at, c.args)
+		m.at.Network = c.http.Network
+		agents, err := agentsAt(m.at, c.args)
 		if err != nil {
 			return err
 		}
@@ -45,21 +62,25 @@ func migrateCheck(fs *flag.FlagSet) func(*call) error {
 		for _, address := range slices.Sorted(maps.Keys(agents)) {
 			apis = append(apis, agents[address].(*client.Client))
 		}
-		found, err := migrate.Check(context.Background(), apis, accepted, agentArgs...)
-		if err != nil {
-			return err
-		}
-		if err := c.findings(found, *asJSON); err != nil {
-			return err
-		}
-		stop := slices.ContainsFunc(found, func(f doctor.Finding) bool { return f.Severity == doctor.Problem })
-		if !*asJSON {
-			c.ui.Output(map[bool]string{false: "\nYou can migrate this datacenter.",
-				true: "\nDo not stop Consul yet. Fix each problem, or accept it with -accept NAME."}[stop])
-		}
-		if stop {
-			return exit(2)
-		}
-		return nil
+		return m.run(context.Background(), c, apis, *asJSON)
 	}
+}
+
+func (m *migrationCheck) run(ctx context.Context, c *call, apis []migrate.API, asJSON bool) error {
+	found, err := migrate.Check(ctx, apis, m.accepted, m.agentArgs...)
+	if err != nil {
+		return err
+	}
+	if err := c.findings(found, asJSON); err != nil {
+		return err
+	}
+	stop := slices.ContainsFunc(found, func(f doctor.Finding) bool { return f.Severity == doctor.Problem })
+	if !asJSON {
+		c.ui.Output(map[bool]string{false: "\nYou can migrate this datacenter.",
+			true: "\nDo not stop Consul yet. Fix each problem, or accept it with -accept NAME."}[stop])
+	}
+	if stop {
+		return exit(2)
+	}
+	return nil
 }

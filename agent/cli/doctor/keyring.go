@@ -1,8 +1,12 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
 
-var savedKeyringRule = rule{"keyring-differs", Problem,
+	"concord/agent/api/endpoint"
+)
+
+var savedKeyringRule = rule{endpoint.KeyringDiffers, Problem,
 	"No member responds to an agent whose saved keyring lacks the gossip key in encrypt.", each(savedKeyring), nil,
 	"If the cluster uses the key in encrypt, stop the agent, move serf/*.keyring out of its data directory, and start " +
 		"it. If that key is from before a rotation, keep the files, and update encrypt."}

@@ -24,6 +24,8 @@ type Agent interface {
 	// Context ends with the agent.
 	Context() context.Context
 	Node() node.Config
+	// Loading tells that the new cluster has yet to load its initial snapshot.
+	Loading() bool
 	// Enrolls tells whether agents without a certificate may ask for one.
 	Enrolls() bool
 	// HandshakeTimeout is the key limits.rpc_handshake_timeout.

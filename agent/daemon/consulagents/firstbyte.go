@@ -15,7 +15,8 @@ const (
 	lastGossip, gossipLabel = 13, 244
 )
 
-func isGossip(first byte) bool { return first <= lastGossip || first == gossipLabel }
+// IsGossip tells whether a message that begins with a byte is Consul's gossip.
+func IsGossip(first byte) bool { return first <= lastGossip || first == gossipLabel }
 
 // ServerConn serves a connection to the server port. It returns false if that is not in Consul's protocol.
 func (s *Switch) ServerConn(c net.Conn, first byte) bool {
@@ -50,7 +51,7 @@ func (s *Switch) admits(on *service, from net.Addr, first byte) bool {
 
 // GossipConn is the same for the port of gossip.
 func (s *Switch) GossipConn(c net.Conn, first byte) bool {
-	if !isGossip(first) {
+	if !IsGossip(first) {
 		return false
 	}
 	if on := s.knock(c.RemoteAddr()); on != nil {
@@ -61,7 +62,7 @@ func (s *Switch) GossipConn(c net.Conn, first byte) bool {
 
 // Datagram is the same for a datagram.
 func (s *Switch) Datagram(p []byte, from netip.AddrPort) bool {
-	if !isGossip(p[0]) {
+	if !IsGossip(p[0]) {
 		return false
 	}
 	if on := s.knock(net.UDPAddrFromAddrPort(from)); on != nil {
@@ -73,7 +74,7 @@ func (s *Switch) Datagram(p []byte, from netip.AddrPort) bool {
 // knock returns the service. If it is off, the operator hears why an agent gets no answer.
 func (s *Switch) knock(from net.Addr) *service {
 	on := s.on.Load()
-	if on != nil {
+	if on != nil || s.agent.Loading() || s.looks.Load() > 0 { // the agent will try again, and may then be served
 		return on
 	}
 	s.log.Warn("agent: refused what looks like a Consul agent: to serve Consul agents, restore Consul's snapshot and "+

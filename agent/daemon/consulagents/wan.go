@@ -14,7 +14,7 @@ const sightingTime = 5 * time.Minute
 // AtWAN tells the operator why a datacenter that still runs Consul is out of reach. It returns false for the first byte
 // of another protocol.
 func (s *Switch) AtWAN(first byte, from string) bool {
-	if !isGossip(first) {
+	if !IsGossip(first) {
 		return false
 	}
 	s.inWAN.Store(&sighting{from, time.Now()})

@@ -12,9 +12,8 @@ import (
 // ErrConsul says that a Consul server has left its state in the data directory.
 var ErrConsul = errors.New("a Consul server has left its state in the data directory")
 
-const takeOver = "To migrate the state, start Consul again and follow the guide \"Migrate from Consul\": stop the " +
-	"followers, and run `consul snapshot save -stale consul.snap` on the former leader. Then stop it, " +
-	"rename the directory %s, start this server, and run `snapshot restore consul.snap`."
+const takeOver = "To migrate the state, start Consul again and follow the guide \"Migrate from Consul\": " +
+	"`migrate cutover` saves Consul's last snapshot, and has the directory %s renamed before this server starts."
 
 // startedAgain puts the harmless remedy first. A Consul that starts after the migration forms an empty cluster.
 const startedAgain = "If Consul was started by mistake, as by a reboot, its state lacks your data: do not restore it. " +

@@ -1,0 +1,169 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"concord/agent/cli/client"
+	"concord/internal/sys/sleep"
+)
+
+// self has what the cutover needs of /v1/agent/self.
+type self struct {
+	Config struct {
+		NodeName string
+		Server   bool
+	}
+	Stats struct{ Raft raftStats }
+}
+
+type raftStats struct {
+	State         string
+	LastLogTerm   string `json:"last_log_term"`
+	AppliedIndex  uint64 `json:"applied_index,string"`
+	Configuration string `json:"latest_configuration"`
+}
+
+const (
+	// responsePatience bounds a request that needs no leader.
+	responsePatience = 5 * time.Second
+	pollPause        = 50 * time.Millisecond
+)
+
+func describe(ctx context.Context, s Server) (out self, err error) {
+	ctx, cancel := context.WithTimeout(ctx, responsePatience)
+	defer cancel()
+	err = s.API.Until(ctx).Get("/v1/agent/self", nil, &out)
+	return out, err
+}
+
+// checkNoConsul fails if Consul responds at one of the servers. Only Concord has the route, which needs no token.
+func (c *cutover) checkNoConsul(ctx context.Context, servers []Server) error {
+	ctx, cancel := context.WithTimeout(ctx, responsePatience)
+	defer cancel()
+	return errors.Join(inParallel(servers, func(s Server) error {
+		if status, _, _, err := s.API.Read(ctx, "/v1/agent/ready", nil); err == nil && status == http.StatusNotFound {
+			return fmt.Errorf("Consul is running on %s", c.node(s))
+		}
+		return nil
+	})...)
+}
+
+// awaitConcord ends when the new cluster has the last snapshot and accepts writes, and all servers are ready.
+func (c *cutover) awaitConcord(ctx context.Context) error {
+	c.Say("Waiting for Concord to load the snapshot")
+	first := c.Servers[0]
+	ready := func(servers ...Server) error {
+		return c.await(ctx, "Concord is not ready (see its log, and 'doctor')", func() error {
+			ctx, cancel := context.WithTimeout(ctx, responsePatience)
+			defer cancel()
+			return errors.Join(inParallel(servers, func(s Server) error {
+				if _, err := s.API.Until(ctx).Do(http.MethodGet, "/v1/agent/ready", nil, nil); err != nil {
+					return fmt.Errorf("%s: %w", c.node(s), err)
+				}
+				return nil
+			})...)
+		})
+	}
+	if err := ready(first); err != nil {
+		return err
+	}
+	err := c.await(ctx, "Concord does not serve Consul's last state", func() error {
+		if err := c.findMarker(ctx, first); err != nil {
+			return err
+		}
+		return c.removeMarker(ctx, first)
+	})
+	ended := time.Now()
+	if err == nil {
+		err = ready(c.Servers...)
+	}
+	if err != nil {
+		return err
+	}
+	c.Ended = ended
+	return c.save()
+}
+
+var errNotLoaded = fmt.Errorf("its servers have not loaded the snapshot. Stop them, remove the directory server in "+
+	"each data directory, and put the snapshot there as initial.snap: %s has not done that", CopySnapshot)
+
+func (c *cutover) findMarker(ctx context.Context, s Server) error {
+	if c.Loaded {
+		return nil
+	}
+	_, err := s.API.Until(ctx).Do(http.MethodGet, "/v1/kv/"+c.Marker, nil, nil)
+	if status, ok := errors.AsType[*client.StatusError](err); ok && (status.Code == http.StatusNotFound ||
+		status.Code == http.StatusForbidden) { // the token is in the snapshot too
+		return final{errNotLoaded}
+	} else if err != nil {
+		return err
+	}
+	c.Loaded = true
+	return c.save()
+}
+
+// removeMarker succeeds only if the cluster accepts writes.
+func (c *cutover) removeMarker(ctx context.Context, s Server) error {
+	_, err := s.API.Until(ctx).Delete("/v1/kv/"+c.Marker, nil)
+	return err
+}
+
+// final is an error that no waiting ends.
+type final struct{ error }
+
+// await repeats a check until it passes, or patience ends.
+func (c *cutover) await(ctx context.Context, otherwise string, check func() error) error {
+	for deadline := time.Now().Add(c.Patience); ; {
+		err := check()
+		if err == nil {
+			return nil
+		}
+		if _, ends := errors.AsType[final](err); ends || time.Now().After(deadline) {
+			return fmt.Errorf("%s: %w", otherwise, err)
+		}
+		if !sleep.For(ctx, pollPause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (c *cutover) do(ctx context.Context, step Step, servers []Server, input string) error {
+	return errors.Join(c.each(ctx, step, servers, input)...)
+}
+
+func (c *cutover) each(ctx context.Context, step Step, servers []Server, input string) []error {
+	ctx, cancel := context.WithTimeout(ctx, c.Patience)
+	defer cancel()
+	return inParallel(servers, func(s Server) error {
+		if err := c.Do(ctx, step, s.Host, c.node(s), input); err != nil {
+			return fmt.Errorf("%s has failed on %s: %w", step, c.node(s), err)
+		}
+		return nil
+	})
+}
+
+func inParallel(servers []Server, do func(Server) error) []error {
+	errs := make([]error, len(servers))
+	var all sync.WaitGroup
+	for i, s := range servers {
+		all.Go(func() { errs[i] = do(s) })
+	}
+	all.Wait()
+	return errs
+}
+
+func (c *cutover) node(s Server) string { return c.Nodes[s.API.Address()] }
+
+func (c *cutover) names(servers []Server) string {
+	var names []string
+	for _, s := range servers {
+		names = append(names, c.node(s))
+	}
+	return strings.Join(names, ", ")
+}
