@@ -103,8 +103,10 @@ func (a *Agent) serveForeign(f foreignAgents) error {
 }
 
 func (f *foreign) serverConn(c net.Conn, first byte) bool {
-	to := f.agents.Load()
-	return to != nil && (*to).ServerConn(c, first)
+	if to := f.agents.Load(); to != nil {
+		return (*to).ServerConn(c, first)
+	}
+	return consulagents.IsRPC(first) // this server is starting, and the agent will try again
 }
 
 // gossipConn and datagram drop Consul's gossip at a client agent. Consul's agents go on sending it to a host that has

@@ -60,7 +60,7 @@ func (i *initialSnapshot) refusal(req *wire.Request) *wire.Response {
 			return nil
 		}
 	}
-	return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader: the servers have not loaded " + initialFile + " yet"}
+	return &wire.Response{Code: wire.NoLeader, Err: wire.StillLoading}
 }
 
 // awaitState lets a request of this agent wait for the state as it would for a leader; nil: it may go on.

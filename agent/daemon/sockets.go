@@ -118,7 +118,7 @@ func (a *Agent) openGossip(name string, bind netip.Addr, advertise netip.AddrPor
 	a.sockets.add(u, packets)
 	cfg := tcp.Config{Network: a.leavingFrom(bind), Listen: listen, Advertise: transport.Addr(advertise.String()),
 		MaxConns: descriptors.Own().Gossip, Descriptors: a.conns, Joiners: joiners, Log: a.log}
-	if packets == transport.Gossip && a.cfg.Node.Server {
+	if packets == transport.Gossip {
 		a.sockets.lan, cfg.Foreign = u, a.foreign.gossipConn
 		u.Share(a.foreign.datagram)
 	} else if packets == transport.WANGossip {

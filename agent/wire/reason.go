@@ -6,6 +6,9 @@ import "strings"
 // look at the text. A reason that only a later release knows matches none of these.
 type Reason uint8
 
+// StillLoading is the text of a refusal by a new cluster that is about to load its first state.
+const StillLoading = "No cluster leader: the servers have not loaded initial.snap yet"
+
 const (
 	// ReasonNoLeader means that a server knows no leader.
 	ReasonNoLeader Reason = iota + 1

@@ -26,6 +26,9 @@ func (s *Server) logRefusal(ctx context.Context, r *http.Request, code int, why 
 	if code >= 500 {
 		level = hclog.Error
 	}
+	if code == http.StatusServiceUnavailable && r.URL.Path == "/v1/agent/ready" { // the probe has got its answer
+		level = hclog.Debug
+	}
 	if e, _ := endpoint.Find(r.URL.Path); e != nil {
 		group = e.Group()
 	}

@@ -18,9 +18,12 @@ const (
 // IsGossip tells whether a message that begins with a byte is Consul's gossip.
 func IsGossip(first byte) bool { return first <= lastGossip || first == gossipLabel }
 
+// IsRPC is the same for a connection to the server port.
+func IsRPC(first byte) bool { return first <= lastRPC }
+
 // ServerConn serves a connection to the server port. It returns false if that is not in Consul's protocol.
 func (s *Switch) ServerConn(c net.Conn, first byte) bool {
-	if first > lastRPC {
+	if !IsRPC(first) {
 		return false
 	}
 	if on := s.knock(c.RemoteAddr()); on != nil && s.admits(on, c.RemoteAddr(), first) {

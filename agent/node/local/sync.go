@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/agent/wire"
 	"concord/catalog"
 	"concord/internal/tick"
 )
@@ -464,7 +465,11 @@ func (l *State) failed(err error) {
 		// These attempts do not count, or the first wait after the hurry would be the longest.
 		l.sync.failures, wait = 0, min(wait, l.cfg.RetryInterval)
 	}
-	l.log(LevelError, "failed to sync remote state, will retry", "error", err, "wait", wait.Round(time.Millisecond))
+	level := LevelError
+	if strings.Contains(err.Error(), wire.StillLoading) {
+		level = LevelInfo
+	}
+	l.log(level, "failed to sync remote state, will retry", "error", err, "wait", wait.Round(time.Millisecond))
 	l.timers.set(timerKey{kind: timerRetry}, l.now+wait)
 }
 

@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"concord/agent/test/agentproc"
@@ -45,7 +46,7 @@ type site struct {
 	mu    sync.Mutex
 	calls map[string]int
 	// fault runs before the nth call of a step, and may replace it by an outcome.
-	fault func(step string, n int, at *testcluster.Agent) (replaced, succeeds bool)
+	fault func(step string, n int) (replaced, succeeds bool)
 
 	acknowledged sync.Map // keys
 }
@@ -54,8 +55,9 @@ func newSite(t *testing.T, servers int) *site {
 	s := &site{t: t, consul: need.Program(t, "consul"), dir: t.TempDir(), calls: map[string]int{}}
 	need.Program(t, "curl")
 	var join []string
+	ports := testcluster.FreePorts(t) // the servers look for Consul's agents at their own gossip port
 	for i := range servers + 1 {
-		ports, name := testcluster.FreePorts(t), fmt.Sprint("s", i)
+		name := fmt.Sprint("s", i)
 		config := map[string]any{"disable_update_check": true, "log_level": "info", "encrypt": "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=",
 			"acl": map[string]any{"enabled": true, "default_policy": "deny",
 				"tokens": map[string]any{"master": rollbackRoot, "agent": rollbackRoot}},
@@ -65,7 +67,7 @@ func newSite(t *testing.T, servers int) *site {
 		} else {
 			name = "client"
 		}
-		p := testcluster.NewAgentAt(t, name, "127.0.0.1", ports, config)
+		p := testcluster.NewAgentAt(t, name, fmt.Sprint("127.0.0.", 11+i), ports, config)
 		p.Binary, p.Token = s.consul, rollbackRoot
 		if s.client = p; i < servers {
 			s.servers, join = append(s.servers, p), append(join, p.LANAddr())
@@ -93,7 +95,7 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Unlock()
 	replaced, succeeds := false, true
 	if fault != nil {
-		replaced, succeeds = fault(step, n, p)
+		replaced, succeeds = fault(step, n)
 	}
 	if !replaced {
 		succeeds = s.carryOut(step, p, r.Body) == nil
@@ -113,6 +115,7 @@ func (s *site) carryOut(step string, p *testcluster.Agent, input io.Reader) erro
 	case "start-consul", "start-concord":
 		if step == "start-concord" {
 			p.Binary = ""
+			testcluster.AddConfigFile(p, "grpc.json", map[string]any{"ports": map[string]any{"grpc_tls": -1}})
 		}
 		if !p.Alive() {
 			p.Start()
@@ -176,19 +179,31 @@ func (s *site) load() (end func() time.Duration) {
 	}
 }
 
-// elect freezes the leader until the others have a new one, which then acknowledges writes.
-func (s *site) elect() {
-	for _, p := range s.servers {
-		if !p.Alive() {
-			p.Start()
-		}
-	}
+// usurp starts the stopped server, and freezes the leader until the others have acknowledged a write without it.
+func (s *site) usurp() {
 	old := s.leader(s.servers)
-	old.Freeze()
 	others := slices.DeleteFunc(slices.Clone(s.servers), func(p *testcluster.Agent) bool { return p == old })
-	awaitResponse(s.t, s.leader(others), "PUT", "kv/load/elected", "1", "^200 true")
-	s.acknowledged.Store("load/elected", true)
+	for _, p := range others {
+		s.carryOut("start-consul", p, nil)
+	}
+	old.Freeze()
+	defer old.Resume()
+	s.write(s.leader(others))
+}
+
+// elect freezes the leader until its only follower campaigns. One of the two then acknowledges a write in a new term.
+func (s *site) elect() {
+	old := s.leader(s.servers)
+	follower := s.servers[slices.IndexFunc(s.servers, func(p *testcluster.Agent) bool { return p != old && p.Alive() })]
+	old.Freeze()
+	awaitResponse(s.t, follower, "GET", "status/leader", nil, `^200 ""`)
 	old.Resume()
+	s.write(follower)
+}
+
+func (s *site) write(at *testcluster.Agent) {
+	awaitResponse(s.t, at, "PUT", "kv/load/elected", "1", "^200 true")
+	s.acknowledged.Store("load/elected", true)
 }
 
 func (s *site) leader(among []*testcluster.Agent) (leader *testcluster.Agent) {
@@ -225,6 +240,8 @@ func TestCutover(t *testing.T) {
 		{name: "five servers", servers: 5},
 		{"an election", 3, "stop-consul", 2, func(s *site) (bool, bool) { s.elect(); return false, true },
 			"(?s)an election.*" + back},
+		{"a stopped server returns", 3, "stop-consul", 2, func(s *site) (bool, bool) { s.usurp(); return false, true },
+			"(?s)(an election|Consul is running on).*" + back},
 		{"a stop fails", 3, "stop-consul", 2, fails, "(?s)stop-consul has failed.*502.*" + back},
 		{"a copy fails", 3, "copy-snapshot", 3, fails, "(?s)copy-snapshot has failed.*" + back},
 		{"an interrupt", 3, "stop-consul", 3, signals(syscall.SIGINT), back},
@@ -239,7 +256,7 @@ func TestCutover(t *testing.T) {
 				s := newSite(t, c.servers)
 				end := s.load()
 				if c.fault != nil {
-					s.fault = func(step string, n int, _ *testcluster.Agent) (bool, bool) {
+					s.fault = func(step string, n int) (bool, bool) {
 						if step != c.step || n != c.call {
 							return false, true
 						}
@@ -282,7 +299,10 @@ func (s *site) requireNoWarnings() {
 	awaitResponse(s.t, s.servers[0], "GET", "health/node/client", nil, "passing")
 	for _, p := range append(s.servers, s.client) {
 		log := p.Log()
-		log = log[strings.LastIndex(log, "+concord."):]
-		require.NotRegexp(s.t, `\[(WARN|ERROR)\]`, log)
+		for line := range strings.Lines(log[strings.LastIndex(log, "+concord."):]) {
+			if !strings.Contains(line, "method=PUT url=/v1/kv/") { // the test's own writes fail during the outage
+				assert.NotRegexp(s.t, `\[(WARN|ERROR)\]`, line, p.Name)
+			}
+		}
 	}
 }

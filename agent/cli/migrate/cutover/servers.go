@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -137,8 +138,12 @@ func (c *cutover) do(ctx context.Context, step Step, servers []Server, input str
 	return errors.Join(c.each(ctx, step, servers, input)...)
 }
 
+// each lets the commands finish after an interrupt. A stop that went on at its host could undo the next start.
 func (c *cutover) each(ctx context.Context, step Step, servers []Server, input string) []error {
-	ctx, cancel := context.WithTimeout(ctx, c.Patience)
+	if ctx.Err() != nil {
+		return slices.Repeat([]error{context.Cause(ctx)}, len(servers))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Patience)
 	defer cancel()
 	return inParallel(servers, func(s Server) error {
 		if err := c.Do(ctx, step, s.Host, c.node(s), input); err != nil {

@@ -243,7 +243,8 @@ func (l serfLog) Write(p []byte) (int, error) {
 	level := cmp.Or(map[string]hclog.Level{"[INFO]": hclog.Info, "[WARN]": hclog.Warn, "[ERR]": hclog.Warn}[tag],
 		hclog.Debug)
 	// Every replacement of a server, and every restart, leads to these.
-	for _, usual := range []string{quiet, "Refuting an alive message", "Shutdown without a Leave"} {
+	for _, usual := range []string{quiet, "Refuting an alive message", "Shutdown without a Leave",
+		"Refuting a suspect message", "Failed to deliver query response"} {
 		if strings.Contains(text, usual) {
 			level = hclog.Debug
 		}
