@@ -104,6 +104,7 @@ var commandNeeds = []struct {
 	{&Deregister{Node: "n", ServiceID: "web"}, "service:write web"},
 	{&KVWrite{Op: KVSet, Key: "k"}, "key:write k"},
 	{&KVWrite{Op: KVDelete, Key: "k"}, "key:write k"},
+	{&NoteBackup{Index: 1}, "acl:write"},
 	{&SetAutopilot{Config: AutopilotConfig{RaftIndex: RaftIndex{ModifyIndex: 1}}}, "operator:write"},
 	{&TxnWrite{[]TxnOp{{Verb: TxnSet, KV: &DirEntry{Key: "k"}}, {Verb: TxnSet, KV: &DirEntry{Key: "l"}}}},
 		"key:write k, key:write l"},
@@ -225,6 +226,7 @@ var queryNeeds = []struct {
 	{&UsageQuery{}, "operator:read"},
 	{&HistoryConfigQuery{}, everybody},
 	{&HistoryStatusQuery{}, "operator:read"},
+	{&BackupsQuery{}, "operator:read"},
 	{&RevertQuery{RevertKeys{Scope: KeyScope{Key: "mortal"}, At: Moment{Index: 10}}}, "key:write mortal"},
 	{&AuthorityQuery{}, "operator:write"}, // it has the key
 	{&AuthorityConfigQuery{}, "operator:write"},

@@ -61,6 +61,7 @@ var unchecked = []string{"WriteAuthMethod", "DeleteAuthMethod", "WriteBindingRul
 	// history_test.go compares these with earlier reads.
 	"TendHistory", "RevertKeys", "PurgeHistory", "HistoryConfigQuery", "HistoryStatusQuery", "HistoryQuery", "PastQuery",
 	"RevertQuery",
+	"NoteBackup", "BackupsQuery", // TestAScheduledBackupBecomesOverdue
 	"Undo", // TestUndoAgainstStates
 }
 

@@ -185,6 +185,7 @@ func homeCases() []homeCase {
 		here(&catalog.EndKeys{}),
 		here(&catalog.EndLockDelays{}),
 		here(&catalog.SetAutopilot{CAS: true}),
+		here(&catalog.NoteBackup{}),
 		here(&catalog.UpdateCoordinates{Updates: []catalog.Coordinate{{Node: "n", Coord: coordinate.New()}}}),
 		here(session),
 		after(session, here(&catalog.DestroySession{ID: id})),

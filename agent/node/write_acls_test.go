@@ -93,7 +93,7 @@ func TestARestoreStartsTheACLsOfASecondary(t *testing.T) {
 	require.NotNil(t, leader.tokenWith(catalog.AnonymousSecret))
 }
 
-func TestADeletedInitialTokenComesBackOnlyWithoutTheClustersACLs(t *testing.T) {
+func TestNoRestoreCreatesADeletedInitialToken(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 0)
 	before := archiveOf(c)
@@ -116,10 +116,8 @@ func TestADeletedInitialTokenComesBackOnlyWithoutTheClustersACLs(t *testing.T) {
 	require.Nil(t, c.boss().tokenWith(initialSecret), "neither the restore nor the next election creates it")
 
 	require.False(t, c.boss().restoresBesideBootstraps(before))
-	require.True(t, c.boss().manages(initialSecret), "or nobody could")
-	revoke()
 	require.False(t, c.boss().restoresBesideBootstraps(archiveOf(withInitialToken(t, numberedID(9)))))
-	require.True(t, c.boss().manages(initialSecret))
+	require.Nil(t, c.boss().tokenWith(initialSecret), "the restoring agent keeps the operator's present token instead")
 }
 
 // A leader's own commands are refused while it has too many requests, and it tries again only later.

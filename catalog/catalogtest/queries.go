@@ -15,7 +15,7 @@ import (
 func (g *Generator) Queries(index uint64) []catalog.Query {
 	past := []catalog.Query{&catalog.HistoryConfigQuery{}, &catalog.HistoryStatusQuery{}, &catalog.HistoryQuery{Limit: 2},
 		&catalog.PastQuery{Scope: catalog.KeyScope{Prefix: true}, At: catalog.Moment{Index: index}},
-		&catalog.RevertQuery{Revert: *g.revert(index)}, &catalog.SnapshotQuery{ID: "drawn"},
+		&catalog.RevertQuery{Revert: *g.revert(index)}, &catalog.SnapshotQuery{ID: "drawn"}, &catalog.BackupsQuery{},
 		&catalog.SinceQuery{Query: &catalog.KVListQuery{Prefix: "a/b"}, Since: index}}
 	return slices.Concat(CoreQueries(), g.PlainQueries(index), ACLQueries(), loginQueries(), meshQueries(), peerQueries(),
 		past)

@@ -1,7 +1,6 @@
 package pebblestore
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -69,7 +68,7 @@ func (r *routes) MkdirAll(dir string, perm os.FileMode) error { return r.of(dir)
 // Link hides the kind of an error. File systems without hard links deny the permission, and Pebble would not copy then.
 func (r *routes) Link(oldname, newname string) error {
 	if err := r.of(newname).Link(oldname, newname); err != nil {
-		return errors.New(err.Error())
+		return fmt.Errorf("link: %v", err)
 	}
 	return nil
 }

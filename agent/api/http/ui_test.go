@@ -1,14 +1,20 @@
 package httpapi
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	dnsapi "concord/agent/api/dns"
 	"concord/catalog"
 )
 
 func (*fake) OnlyPassing() bool { return false }
+
+func (*fake) ExplainDNS(context.Context, string, string, uint16) (*dnsapi.Explanation, error) {
+	return &dnsapi.Explanation{}, nil
+}
 
 func TestUI(t *testing.T) {
 	t.Parallel()

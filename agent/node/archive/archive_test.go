@@ -62,6 +62,9 @@ func (c *cluster) Do(_ context.Context, req *wire.Request) *wire.Response {
 }
 
 func (c *cluster) carry(req *wire.Request) *wire.Response {
+	if req.Procedure != nil { // a cluster without an ID, which takes any snapshot
+		return &wire.Response{Reply: &wire.Reply{Standing: &wire.Standing{}}}
+	}
 	if req.Read != nil {
 		a, applied, err := c.m.Read(req.Read.Query)
 		if err != nil {

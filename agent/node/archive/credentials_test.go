@@ -21,13 +21,29 @@ type withID struct {
 }
 
 func (c withID) Do(ctx context.Context, req *wire.Request) *wire.Response {
-	switch _, asks := req.Procedure.(*wire.Peers); {
-	case !asks:
+	switch {
+	case req.Procedure == nil:
 		return c.cluster.Do(ctx, req)
 	case c.id == "":
-		return &wire.Response{Code: wire.Busy, Err: "busy"}
+		return &wire.Response{Code: wire.Refused, Err: "refused"}
 	}
-	return &wire.Response{Reply: &wire.Reply{Cluster: c.id}}
+	answer, _, _ := c.m.Read(&catalog.ContentsQuery{})
+	standing := &wire.Standing{Cluster: c.id, Data: answer.Value.(*catalog.Contents).Data,
+		Ledger: c.m.Applied().Newest >= catalog.SinceLedger}
+	for _, from := range answer.Value.(*catalog.Contents).RebuiltFrom {
+		standing.Formers = append(standing.Formers, from.Cluster)
+	}
+	return &wire.Response{Reply: &wire.Reply{Cluster: c.id, Standing: standing}}
+}
+
+// finishUpgrade gives the state the format with the ledger. Until then it has that of concord.7.
+func (c withID) finishUpgrade() { c.do(&catalog.NoteBackup{}) }
+
+func (c withID) load(t *testing.T, file []byte, credentials Credentials) *State {
+	s, err := LoadFor(t.Context(), c, bytes.NewReader(file), t.TempDir())
+	require.NoError(t, err)
+	s.Credentials, s.Overwrite, s.AllowNoCopy = credentials, c.id, true
+	return s
 }
 
 // withTokens returns a cluster with tokens that are given as NAME or NAME=VERSION. All of it decides the secret.
@@ -59,17 +75,14 @@ func (c withID) save(t *testing.T) []byte {
 	return file.Bytes()
 }
 
-// restore checks which tokens the cluster has afterwards, and returns the report. Without credentials, it restores as
-// concord.3 does.
-func (c withID) restore(t *testing.T, file []byte, credentials *Credentials, want ...string) string {
+// restore checks which tokens the cluster has afterwards, and returns the report.
+func (c withID) restore(t *testing.T, file []byte, credentials Credentials, want ...string) string {
 	t.Helper()
-	s, err := Load(bytes.NewReader(file), t.TempDir())
-	require.NoError(t, err)
+	s := c.load(t, file, credentials)
 	defer s.Close()
-	s.Credentials = credentials
 	require.NoError(t, s.Restore(t.Context(), c))
 	require.ElementsMatch(t, want, c.tokens(t))
-	return fmt.Sprint(s.Replaced, s.Revived, s.RevivedAccessors)
+	return fmt.Sprint(s.Replaced, s.Revoked, s.Revived, s.RevivedAccessors)
 }
 
 func (c withID) tokens(t *testing.T) (all []string) {
@@ -88,35 +101,23 @@ func TestRestoreKeepsCredentials(t *testing.T) {
 	file := withTokens(t, "A", "agent-both", "agent-gone", "agent-again=1", "operator-old", "app-old").save(t)
 
 	present := []string{"agent-both", "agent-late", "agent-again=2", "operator-new", "app-new"}
-	always := []string{"agent-both", "agent-late", "agent-again=2", "operator-new", "operator-old", "app-old"}
-	withGone := append([]string{"agent-gone"}, always...)
+	always := []string{"agent-both", "agent-late", "agent-again=2", "operator-new"}
+	withGone := append([]string{"agent-gone", "operator-old", "app-old"}, always...)
 	// The cluster itself, its recovery, a new one, a new one in its pool, and one that does not answer.
 	for id, want := range map[string][]string{"A": always, "B/A": always, "B": withGone, "B+A": withGone, "": present} {
 		c := withTokens(t, id, present...)
-		s, err := Load(bytes.NewReader(file), t.TempDir())
-		require.NoError(t, err)
-		s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator")}
+		s := c.load(t, file, Credentials{Agent: begins("agent"), Cluster: begins("operator")})
 		require.Equal(t, id == "", s.Restore(t.Context(), c) != nil, id)
 		require.NoError(t, s.Close())
 		require.ElementsMatch(t, want, c.tokens(t), id)
 		replaced := catalog.Fingerprint(uuid.NewSHA1(uuid.NameSpaceURL, []byte("agent-again=1")).String())
 		require.Empty(t, read[[]*catalog.Token](t, c.cluster, &catalog.TokensQuery{Secret: replaced}), id)
 	}
-
-	s, err := Load(bytes.NewReader(file), t.TempDir())
-	require.NoError(t, err)
-	defer s.Close()
-	s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator"), Optional: true}
-	silent := withTokens(t, "", present...)
-	require.NoError(t, s.Restore(t.Context(), silent))
-	require.Len(t, read[[]*catalog.Token](t, silent.cluster, &catalog.TokensQuery{Secret: catalog.Fingerprint(
-		uuid.NewSHA1(uuid.NameSpaceURL, []byte("app-old")).String())}), 1)
-	require.Contains(t, s.Replaced[0].String(), "could not be read")
 }
 
 func TestRestoreKeepsOnlyWhatTheClusterIssued(t *testing.T) {
 	t.Parallel()
-	secure := &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator")}
+	secure := Credentials{Agent: begins("agent"), Cluster: begins("operator")}
 	foreign := []string{"operator-staging", "agent-tester", "agent-same=staging"}
 	own := []string{"operator", "agent-same", "agent-other"}
 	staging := withTokens(t, "S", foreign...)
@@ -138,7 +139,7 @@ func TestRestoreKeepsOnlyWhatTheClusterIssued(t *testing.T) {
 	t.Run("concord.3 has made the mistake", func(t *testing.T) {
 		c := withTokens(t, "A", own...)
 		backup := c.save(t)
-		c.restore(t, wrong, nil, foreign...)
+		c.restore(t, wrong, Credentials{}, foreign...)
 		require.Regexp(t, `"operator-staging" .*: it was not kept`, c.restore(t, backup, secure, own...))
 	})
 	t.Run("an older backup revokes nobody", func(t *testing.T) {
@@ -150,7 +151,7 @@ func TestRestoreKeepsOnlyWhatTheClusterIssued(t *testing.T) {
 		c.restore(t, lost.save(t), secure, all...)
 		rebuilt := c.save(t)
 		require.Regexp(t, `"agent-late" .*: it was not kept`, c.restore(t, older, secure, all[:2]...))
-		require.Regexp(t, `"agent-late" .*: the cluster did not have it`, c.restore(t, rebuilt, secure, all...))
+		require.Regexp(t, `"agent-late" .*cannot tell why`, c.restore(t, rebuilt, secure, all...))
 	})
 	t.Run("the servers tell no epoch", func(t *testing.T) {
 		c := withTokens(t, "A", "operator")
@@ -172,37 +173,38 @@ func TestRestoreKeepsOnlyWhatTheClusterIssued(t *testing.T) {
 func TestKeptAgentsLeaveTheBootstrapOpen(t *testing.T) {
 	t.Parallel()
 	c := withTokens(t, "A", "agent")
-	c.restore(t, withTokens(t, "B").save(t), &Credentials{OfAgent: begins("none"), OfCluster: begins("agent")}, "agent")
+	c.restore(t, withTokens(t, "B").save(t), Credentials{Cluster: begins("agent")}, "agent")
 	require.Empty(t, c.do(&catalog.BootstrapACL{Token: catalog.Token{AccessorID: uuid.NewString(),
 		SecretID: uuid.NewString()}}).Err)
 }
 
-func TestRestoreListsRevivedTokens(t *testing.T) {
+// Without the ledger, a second restore cannot tell whether the first one has dropped a token.
+func TestRestoreListsDoubtfulTokens(t *testing.T) {
 	t.Parallel()
-	plain := &Credentials{OfAgent: begins("none"), OfCluster: begins("none")}
 	all := []string{"kept"}
 	for i := range maxNamed + 2 {
 		all = append(all, fmt.Sprint("app-", i))
 	}
 	c, rebuilt := withTokens(t, "A", all...), withTokens(t, "B")
 	backup := c.save(t)
-	require.NotContains(t, rebuilt.restore(t, backup, plain, all...), "revived", "a new cluster has revoked nothing")
+	require.Equal(t, "[] [] [] []", rebuilt.restore(t, backup, Credentials{}, all...), "a new cluster has revoked nothing")
+	c.restore(t, backup, Credentials{}, all...)
 	for _, c := range []withID{c, rebuilt} {
 		for _, name := range all[1:] {
 			c.revoke(t, name)
 		}
 		c.issue(t, "app-0=with another secret")
-		report := c.restore(t, backup, plain, all...)
-		require.Regexp(t, `(?s)102 revived .*and 2 more`, report)
+		report := c.restore(t, backup, Credentials{}, all...)
+		require.Regexp(t, `(?s)102 ACLToken.*cannot tell why.*and 2 more`, report)
 		for _, name := range all[1:] {
 			require.Contains(t, report, uuid.NewSHA1(uuid.NameSpaceDNS, []byte(name)).String())
 			require.NotContains(t, report, uuid.NewSHA1(uuid.NameSpaceURL, []byte(name)).String())
 		}
-		require.NotContains(t, c.restore(t, backup, plain, all...), "revived")
+		require.Equal(t, "[] [] [] []", c.restore(t, backup, Credentials{}, all...))
 	}
 }
 
-// A restore takes long enough for an operator to revoke a token meanwhile.
+// A restore takes long enough for an operator to revoke a token meanwhile. Without the ledger it can only report that.
 func TestRestoreListsTokensThatWereRevokedMeanwhile(t *testing.T) {
 	t.Parallel()
 	all := []string{"app-kept", "app-revoked", "agent-revoked"}
@@ -216,13 +218,13 @@ func TestRestoreListsTokensThatWereRevokedMeanwhile(t *testing.T) {
 		}
 		return nil
 	}
-	report := c.restore(t, backup, &Credentials{OfAgent: begins("agent"), OfCluster: begins("none")}, all...)
-	require.Regexp(t, `"app-revoked" .*: the cluster did not have it`, report)
-	require.Regexp(t, `"agent-revoked" .*: the cluster did not have it`, report)
+	report := c.restore(t, backup, Credentials{Agent: begins("agent")}, all...)
+	require.Regexp(t, `"app-revoked" .*: it had been deleted`, report)
+	require.Regexp(t, `"agent-revoked" .*: it had been deleted`, report)
 	require.NotContains(t, report, "app-kept")
 }
 
-func TestRestoreWarnsIfItCannotReadTheTokensAgain(t *testing.T) {
+func TestRestoreFailsIfItCannotReadTheTokensAgain(t *testing.T) {
 	t.Parallel()
 	c := withTokens(t, "A", "kept", "revoked")
 	backup := c.save(t)
@@ -235,9 +237,9 @@ func TestRestoreWarnsIfItCannotReadTheTokensAgain(t *testing.T) {
 		}
 		return nil
 	}
-	report := c.restore(t, backup, &Credentials{OfAgent: begins("none"), OfCluster: begins("none")}, "kept", "revoked")
-	require.Regexp(t, `"revoked" .*: the cluster did not have it`, report)
-	require.Contains(t, report, "could not be read again (busy)")
+	s := c.load(t, backup, Credentials{})
+	defer s.Close()
+	require.ErrorContains(t, s.Restore(t.Context(), c), "read the tokens again: busy")
 }
 
 func TestRestoreUnderWritesHasAllSafeguards(t *testing.T) {
@@ -256,13 +258,10 @@ func TestRestoreUnderWritesHasAllSafeguards(t *testing.T) {
 	c.revoke(t, "app-revoked")
 	c.issue(t, "agent-new")
 	c.beBusy(func() { c.put("key", "value") })
-	s, err := LoadFor(t.Context(), c, bytes.NewReader(backup), t.TempDir())
-	require.NoError(t, err)
+	s := c.load(t, backup, Credentials{Agent: begins("agent")})
 	defer s.Close()
-	s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("none"), Optional: true}
 	require.NoError(t, s.Restore(t.Context(), c))
-	require.ElementsMatch(t, []string{"agent-old", "agent-new", "app-revoked"}, c.tokens(t))
-	require.Contains(t, fmt.Sprint(s.Revived), "app-revoked")
-	require.Contains(t, fmt.Sprint(s.Replaced), `"secrets/": `+errExclusionKept.Error())
-	require.NotContains(t, fmt.Sprint(s.Replaced), "could not be read")
+	require.ElementsMatch(t, []string{"agent-old", "agent-new"}, c.tokens(t))
+	require.Contains(t, fmt.Sprint(s.Revoked), "app-revoked")
+	require.Contains(t, read[[]*catalog.ConfigEntry](t, c.cluster, &catalog.ConfigEntriesQuery{})[0].Text, "secrets/")
 }

@@ -89,15 +89,14 @@ func TestRestoreBringsTheInitialTokenUnlessItWasDeleted(t *testing.T) {
 		stored []any
 		want   string
 	}{
-		"ACLs are off":        {Config{InitialManagement: "root"}, nil, "left out"},
-		"a closed cluster":    {Config{ACLs: true, InitialManagement: "root", Closed: true}, []any{tokens{{}}}, "created"},
-		"ACLs have not begun": {withInitialToken, []any{tokens{}}, "created"},
-		"it never existed":    {withInitialToken, []any{tokens{{}}, []string{}, tokens{}}, "created"},
-		"it was deleted":      {withInitialToken, []any{tokens{{}}, []string{initialTokenChanged.Name}, tokens{}}, "recorded"},
+		"ACLs are off":     {Config{InitialManagement: "root"}, nil, "left out"},
+		"a closed cluster": {Config{ACLs: true, InitialManagement: "root", Closed: true}, nil, "created"},
+		"it never existed": {withInitialToken, []any{[]string{}, tokens{}}, "created"},
+		"it was deleted":   {withInitialToken, []any{[]string{initialTokenChanged.Name}, tokens{}}, "recorded"},
 	} {
 		f, _ := newFake(x.cfg)
 		var got string
-		f.InitialACLs.AfterRestore(9, f.ReadApplied, func(cmd *catalog.StartACL) { got = initialToken(cmd) })
+		f.InitialACLs.AfterRestore(f.ReadApplied, func(cmd *catalog.StartACL) { got = initialToken(cmd) })
 		f.answer(x.stored...)
 		require.Equal(t, x.want, got, name)
 	}

@@ -43,7 +43,7 @@ func TestOutageGuide(t *testing.T) {
 						checks++
 					}
 				}
-				require.Equal(w, 3, checks, "a restore, a recovery and a rebuild")
+				require.Equal(w, 2, checks, "a recovery and a rebuild")
 			})
 		})
 	}

@@ -103,7 +103,7 @@ func (w *World) besideRequest(method, path string) (end func()) {
 	if !strings.HasPrefix(path, "/v1/snapshot") {
 		return func() {}
 	}
-	return w.beside(method == http.MethodPut)
+	return w.beside(method == http.MethodPut && !strings.Contains(path, "dry-run") && !strings.HasSuffix(path, "/backups"))
 }
 
 // noteRebuild tells the load that its cluster begins anew, if an agent starts when no server has data left.

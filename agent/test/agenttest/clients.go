@@ -144,7 +144,8 @@ func (a *Agent) CLI(args ...string) (output string, code int) {
 func (a *Agent) command(ui cli.UI, args []string) (code int) {
 	host := &commandHost{Network: a.Host}
 	defer host.exit()
-	defer a.w.beside(slices.Contains(args, "snapshot") && slices.Contains(args, "restore"))()
+	defer a.w.beside(slices.Contains(args, "snapshot") && (slices.Contains(args, "restore") ||
+		slices.Contains(args, "undo")) && !slices.Contains(args, "-dry-run"))()
 	return command.CommandsFor(client.Options{Network: host, Token: a.Token}, ui).Run(ui, "concord", "", args)
 }
 

@@ -72,6 +72,7 @@ func (s *largeState) catalogCommands() []catalog.Command {
 		&catalog.Deregister{Node: "busy"},
 		places,
 		&catalog.SetAutopilot{},
+		&catalog.NoteBackup{Index: 1},
 		&catalog.CreateSession{Session: catalog.Session{ID: newID, Node: "busy", Behavior: catalog.BehaviorDelete}},
 		&catalog.DestroySession{ID: s.values["holder"]},
 		&catalog.WriteQuery{Query: catalog.PreparedQuery{ID: newID, Name: "own",

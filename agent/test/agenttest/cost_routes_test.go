@@ -146,7 +146,11 @@ var costlyDeletions = append(calls(
 	"DELETE /v1/history?prefix=small/",
 	"PUT /v1/txn "+repeated(`{"KV":{"Verb":"delete-tree","Key":"small/"}}`),
 ), []costlyCall{
+	{request: `PUT /v1/snapshot/backups {"Interval":"1h"}`},
+	{request: "PUT /v1/snapshot/dry-run $response", before: "GET /v1/snapshot"},
 	{request: "PUT /v1/snapshot $response", before: "GET /v1/snapshot"},
+	{request: "PUT /v1/snapshot/undo/$copy", before: "GET /v1/snapshot/copies"},
+	{request: "DELETE /v1/snapshot/copy/$copy", before: "GET /v1/snapshot/copies"},
 	{request: "DELETE /v1/kv/?recurse"},
 	{request: "PUT /v1/agent/leave"},
 }...)

@@ -33,7 +33,7 @@ var dataFiles = []dataFile{
 	{"auto-config.json", "client agents", "**Secret.** With 'auto_config': the certificate, its private key, and the " +
 		"settings that the servers sent."},
 	{"initial.snap*", "servers", "**Secret.** Placed by an operator: a snapshot that a new cluster " +
-		"[loads at its first start](guides/from-consul.md#3-start-concord). The server appends '.loading', and then '.loaded'."},
+		"[loads at its first start](guides/from-consul-details.md#start-concord-by-hand). The server appends '.loading', and then '.loaded'."},
 	{"dns-answers.json", "client agents", "**Secret.** With 'dns_config.stale_if_error': the " +
 		"[last DNS answers](guides/dns.md#stale-answers-during-an-outage). It has the IDs of the prepared queries that " +
 		"were asked for, and the 'Meta' of their services. It may be removed while the agent is stopped."},
@@ -80,6 +80,8 @@ var dataFiles = []dataFile{
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
 	{"server/state/[0-9]*", "", "**Secret.** The state, with all keys, tokens and the mesh CA: a Pebble database " +
 		"without a write-ahead log. Values of 16 KiB or more are in its '*.blob' files."},
+	{"server/replaced", "servers", "**Secret.** For 7 days, each [state that a restore has replaced](guides/backup.md#undo-a-restore): " +
+		"a checkpoint of the state, named by the index of the restore and the seconds since 1970."},
 	{"server/DAMAGED", "servers", "Says that the state is unusable, or that the server waits for one. Never remove it."},
 	{"server/STAND-IN", "servers", "Says that the server takes its unreadable log back if the read error passes."},
 	{"server.stand-in", "servers", "Left by a crash while such a log was being moved. The next start removes it."},
@@ -104,7 +106,7 @@ const dataHead = `# The data directory
 Generated from the directories of real agents by 'go test ./agent/test/agenttest -run DataDirectory -update'.
 
 An agent stores its identity and state in 'data_dir'. With '-dev' it stores nothing. Protect every copy of a data directory:
-the files marked **Secret** contain keys or tokens. To back up a cluster, [save a snapshot](guides/outage.md#snapshots).
+the files marked **Secret** contain keys or tokens. To back up a cluster, [save a snapshot](guides/backup.md).
 
 Small files that only Concord reads end in a checksum, which looks like a blank line of spaces and tabs
 ('internal/text/checksum'). The directories 'server' and 'secure' are readable only by the user that runs the agent.

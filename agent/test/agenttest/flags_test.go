@@ -192,6 +192,12 @@ var excusedFlags = []struct{ verbs, flags, reason string }{
 	{"login", "-type", "It chooses the browser, which needs a real socket."},
 	{"kv revert", "-force", "It matters only for more data than the history holds."},
 	{"snapshot restore", "-strict", "It matters only for a snapshot with records that cannot be restored."},
+	{"snapshot restore, snapshot undo", "-allow-no-copy -dry-run -format -revive-tokens", ownCases},
+	{"snapshot restore", "-overwrite", ownCases},
+	{"snapshot copies", "-delete -format", ownCases},
+	{"snapshot status", "-expect -format", ownCases},
+	{"migrate cutover", `-accept -agent-arg -copy-snapshot -dir -mask-consul -start-concord -start-consul -stop-consul
+		-timeout`, "It runs programs, and needs Consul."},
 	{"keyring", "-relay-factor", "It changes only how the responses travel."},
 	{"event", "-name -node -service -tag", "An event is delivered, and not stored."},
 	{"exec", "-node -prefix -service -shell -tag -verbose -wait -wait-repl", "It runs programs, and leaves no record."},
@@ -229,6 +235,7 @@ var excusedFlags = []struct{ verbs, flags, reason string }{
 }
 
 const (
+	ownCases       = "They change what no restore undoes. The tests of restores and backups have their cases."
 	changesMembers = "It changes the members, which no restore undoes."
 	gossipOnly     = "It talks to a gossip-only agent, which needs a real socket."
 	runsOn         = "They configure a process that runs until a signal, which virtual time cannot host."
@@ -238,7 +245,7 @@ const (
 const readingVerbs = `acl auth-method list, acl auth-method read, acl binding-rule list, acl binding-rule read,
 	acl policy list, acl policy read, acl role list, acl role read, acl templated-policy list,
 	acl templated-policy preview, acl templated-policy read, acl token list, acl token read, catalog datacenters,
-	catalog nodes, catalog services, config list, config read, connect ca get-config, connect explain, debug, doctor,
+	catalog nodes, catalog services, config list, config read, connect ca get-config, connect explain, debug, doctor, explain,
 	gossip info, gossip keygen, gossip members, gossip monitor, gossip reachability, gossip rtt, history, history show,
 	history status, info, intention check, intention get, intention list, intention match, keygen, kv export, kv get,
 	kv history, members, migrate check, monitor, operator autopilot get-config, operator autopilot state,

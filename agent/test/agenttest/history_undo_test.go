@@ -193,3 +193,23 @@ func TestALimitThatRefusesItsUndoNamesTheWayOut(t *testing.T) {
 		}
 	})
 }
+
+func TestUndoTakesBackWritesOfKeys(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		for _, key := range []string{"t/k", "t/kk", "t/é", "t/è"} {
+			a.Put("/v1/kv/"+key, "old")
+		}
+		values := func() string { return a.run("kv", "get", "-recurse", "t/") }
+		before := values()
+		for _, write := range [][3]string{{"PUT", "/v1/kv/t/k", "new"}, {"DELETE", "/v1/kv/t/k?recurse"}, {"PUT", "/v1/kv/t/k2"},
+			{"PUT", "/v1/txn", `[{"KV":{"Verb":"set","Key":"t/é"}},{"KV":{"Verb":"delete","Key":"t/è"}}]`}} {
+			a.Must(write[0], write[1], write[2])
+			index, written := a.Must("GET", "/v1/kv/t/?keys", "").Index(), values()
+			a.run("history", "undo", "-dry-run", index)
+			require.Equal(w, written, values())
+			a.run("history", "undo", index)
+			require.Equal(w, before, values(), write[1])
+			require.Contains(w, a.refuses("history", "undo", index), "changed again")
+		}
+	})
+}

@@ -78,6 +78,10 @@ var jsonCommands = []struct {
 	{verb: "peering exported-services", args: "-name=east", plain: true},
 	{verb: "query read", args: "q"},
 	{verb: "services exported-services"},
+	{verb: "explain", args: "web", plain: true},
+	{verb: "snapshot copies", plain: true},
+	{verb: "snapshot status", plain: true},
+	{verb: "snapshot restore", args: "-dry-run $snapshot", plain: true},
 	{verb: "snapshot decode", args: "$snapshot"},
 	{verb: "snapshot inspect", args: "-kvdetails $snapshot"},
 	{verb: "version", plain: true},
@@ -85,7 +89,7 @@ var jsonCommands = []struct {
 }
 
 // jsonElsewhere need another kind of agent or cluster. They print with the same functions.
-var jsonElsewhere = []string{"acl bootstrap", "migrate check", "services imported-services",
+var jsonElsewhere = []string{"acl bootstrap", "migrate check", "services imported-services", "snapshot undo",
 	"gossip info", "gossip members", "gossip query"}
 
 // jsonFlag is the flag with which a command prints JSON; empty: it has none.

@@ -55,6 +55,22 @@ func TestCorrectedGossipKey(t *testing.T) {
 	}
 }
 
+// Such a server can check no token, so doctor learns only the name of the finding.
+func TestCorrectedGossipKeyUnderACLs(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		const acls = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "` + RootToken + `" } }`
+		server := w.NewAgent("first", "server = true, bootstrap = true", encrypt(clusterKey), acls).Start()
+		a := w.NewAgent("second", "server = true", encrypt(otherKey), retryJoin(server.IP), acls).Start()
+		a.Config, a.Token = append(a.Config, encrypt(clusterKey)), RootToken
+		a.Restart()
+		a.awaitLog(keyIsLost)
+		out, _ := a.CLI("doctor")
+		require.Contains(w, out, "(keyring-differs)")
+		require.NotContains(w, out, "Start the servers")
+	})
+}
+
 // After a rotation, the keyring is right and the configuration is outdated.
 func TestRotatedGossipKeyIsNoProblem(t *testing.T) {
 	t.Parallel()

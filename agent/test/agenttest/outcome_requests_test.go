@@ -97,6 +97,9 @@ var sampleRequests = []requestGenerator{
 }
 
 var keyRequests = []requestGenerator{
+	overwriting(`PUT /v1/snapshot/backups {"Interval":"${n}1h"}`),
+	{request: "PUT /v1/snapshot/undo/1", status: 404, changesNothing: true},
+	{request: "DELETE /v1/snapshot/copy/1", changesNothing: true},
 	{request: "PUT /v1/kv/k?cas=0&ttl=1h v", opposite: "DELETE /v1/kv/k"},
 	{request: "PUT /v1/kv/lock?acquire=$id v", before: createSession, opposite: "DELETE /v1/kv/lock"},
 	{request: "DELETE /v1/kv/k", opposite: writeKey},
@@ -265,6 +268,8 @@ var readRequests = []requestGenerator{
 	reading(`POST /v1/internal/acl/authorize [{"Resource":"acl","Access":"read"}]`),
 	reading("POST /v1/internal/ui/proofread?language=json {}"),
 	reading(`POST /v1/discovery-chain/web {"OverrideProtocol":"http"}`),
+	{request: "PUT /v1/snapshot/dry-run $response", before: "GET /v1/snapshot", changesNothing: true},
+	reading("GET /v1/snapshot/copies"),
 	reading("GET /v1/status/peers"),
 	reading("GET /v1/catalog/datacenters"),
 	reading("GET /v1/coordinate/datacenters"),

@@ -36,7 +36,7 @@ var pagesInUse = map[string]pageInUse{
 	"docs/guides/outage.md":      {until: "rm -r data3"}, // the recoveries that follow may lose writes
 	"docs/tls.md":                {from: "-encrypt=$KEY"},
 	"docs/gossip-agent.md":       {excuse: "gossip-only agents store no records"},
-	"docs/guides/from-consul.md": {excuse: "its commands start no agent"},
+	"docs/guides/secure.md": {until: "kill -QUIT"}, // the new cluster denies the load
 }
 
 // The page has a network of its own, so the load runs there as another process of the test's program.

@@ -174,6 +174,9 @@ type cluster struct {
 
 func (c cluster) Do(_ context.Context, req *wire.Request) *wire.Response {
 	resp := &wire.Response{}
+	if req.Procedure != nil {
+		return &wire.Response{Reply: &wire.Reply{Standing: &wire.Standing{}}}
+	}
 	if req.Read != nil {
 		node.ReadFrom(c.disk.Machine, &node.ReadTask{Query: req.Read.Query, Response: resp})
 		return resp

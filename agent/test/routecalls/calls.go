@@ -7,6 +7,13 @@ var All = slices.Concat(keyCalls, historyCalls, catalogCalls, sessionAndQueryCal
 	internalCalls, meshCalls, datacenterCalls, peeringCalls, []Call{
 		{Request: "GET /v1/snapshot", Read: &Read{Varies: true, Costly: same, Growth: same}},
 		{Request: "PUT /v1/snapshot $response", Before: "GET /v1/snapshot"},
+		{Request: "PUT /v1/snapshot/dry-run $response", Before: "GET /v1/snapshot"},
+		{Request: "GET /v1/snapshot/copies", Shows: "Expires", Read: &Read{Costly: same, Growth: same}},
+		{Request: "GET /v1/snapshot/copy/1", Status: 404, Read: &Read{Costly: same, Growth: same, CostlyStatus: 404}},
+		{Request: "PUT /v1/snapshot/undo/$copy?dry-run", Before: "GET /v1/snapshot/copies"},
+		{Request: "DELETE /v1/snapshot/copy/1"},
+		{Request: `PUT /v1/snapshot/backups {"Interval":"1h"}`},
+		{Request: "GET /v1/snapshot/backups", Shows: "1h", Read: &Read{Costly: same, Growth: same}},
 		{Request: "PUT /v1/agent/leave"},
 	})
 
@@ -199,6 +206,8 @@ var sessionAndQueryCalls = []Call{
 }
 
 var agentCalls = []Call{
+	{Request: "GET /v1/agent/dns/explain/in-web", Shows: "in-node",
+		Read: &Read{Costly: "agent/dns/explain/web", Growth: "agent/dns/explain/web"}},
 	{Request: "GET /v1/agent/self", Read: &Read{Varies: true, Costly: same, Growth: same}},
 	{Request: "GET /v1/agent/version", Read: &Read{Costly: same, Growth: same}},
 	{Request: "GET /v1/agent/ready", Read: &Read{Costly: same, Growth: same}},

@@ -76,11 +76,17 @@ func (c Call) Requests(paths string) (all []string) {
 // $lastChange, which is the index of the newest change that can be undone.
 type Values map[string]string
 
-// Keep takes $id, $secret and $response from the response to a request that has succeeded.
+// Keep takes $id, $secret, $response and the $copy of the last restore from the response to a request that has succeeded.
 func (v Values) Keep(response string) {
-	var record struct{ ID, AccessorID, SecretID string }
+	var record struct {
+		ID, AccessorID, SecretID string
+		Copies                   []struct{ Index json.Number }
+	}
 	_ = json.Unmarshal([]byte(response), &record) // other responses have no such fields
 	maps.Copy(v, Values{"id": cmp.Or(record.AccessorID, record.ID), "secret": record.SecretID, "response": response})
+	if n := len(record.Copies); n > 0 {
+		v["copy"] = record.Copies[n-1].Index.String()
+	}
 }
 
 // Expand replaces each $NAME. Names without a value stay in the text, and are returned.

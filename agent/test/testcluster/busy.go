@@ -63,7 +63,8 @@ func (p *Agent) besideCommand(args []string) (end func()) {
 	if !slices.Contains(args, "snapshot") {
 		return p.use.Rush()
 	}
-	return p.besideSnapshot(slices.Contains(args, "restore"))
+	return p.besideSnapshot((slices.Contains(args, "restore") || slices.Contains(args, "undo")) &&
+		!slices.Contains(args, "-dry-run"))
 }
 
 func (p *Agent) besideSnapshot(restores bool) (end func()) {

@@ -218,7 +218,7 @@
   section: Keys, sessions and locks
   subject: '`LockIndex`'
   consul: '0 after a plain write, which therefore modifies the key even with the same value; 1 after a deletion'
-  concord: grows with each new holder, so a restore [frees a lock whose holder has changed](guides/outage.md#locks-after-a-restore)
+  concord: grows with each new holder, so a restore [frees a lock whose holder has changed](guides/backup.md#locks-after-a-restore)
   reason: it serves as a fencing token
   checked: Patroni and Vault read Session and ModifyIndex only; consul-template passes LockIndex on to templates
 
@@ -267,7 +267,7 @@
   subject: when a key or a check's status changed, and when a token was last used
   consul: not known
   concord: in `ModifyTime`, `StatusSince` and `LastUsedTime`, while the [history](guides/history.md) is on
-  reason: operators need it; a client that refuses unknown fields needs [`http_config.strict_responses`](guides/from-consul.md#clients-that-refuse-unknown-fields)
+  reason: operators need it; a client that refuses unknown fields needs [`http_config.strict_responses`](guides/from-consul-details.md#clients-that-refuse-unknown-fields)
 
 - id: key-characters
   section: Keys, sessions and locks
