@@ -100,6 +100,7 @@ func sound(t *testing.T, name string, changes ...string) fake {
 		rateLimits:             `[{"Config":{"ReadRate":500,"Priority":true}}]`,
 		handshakes:             `[]`,
 		historyStatus:          `{"Enabled":true}`,
+		backupsPath:            `{"Time":"` + at + `","Interval":"1h","Overdue":false}`,
 		upgradeStatus:          `{"Datacenter":"dc1","Format":"concord.4","Target":"concord.4","NotAdded":[]}`,
 		"/v1/agent/host":       `{"Disk":{"total":100000000000,"free":50000000000}}`,
 		"/v1/agent/metrics/certificates": `{"certificates":[
@@ -296,6 +297,8 @@ func faulty(t *testing.T) map[string]struct {
 		"history-short": one("reaches back only 1h0m", historyStatus, "true", `true,"MaxAge":"72h","Budgets":[{"Kinds":["key"],
 			"Bytes":95,"MaxBytes":100}],"Horizon":{"Time":"`+time.Now().Add(-time.Hour).Format(time.RFC3339)+`"}`),
 		"history-pattern": one(`In dc1, ExcludePrefixes has "a/*"`, historyStatus, "true", `true,"ExcludePrefixes":["a/*"]`),
+		"backup-overdue":  one("The backup of dc1 is overdue: one is expected every 1h0m0s. The last one", backupsPath, "false", "true"),
+		"backup-none":     one("No backup of dc1 was ever recorded", backupsPath, `"Time"`, `"Since"`, upgradeStatus, "concord.4", "concord.8"),
 		"history-off":     one("The history is off in dc1", historyStatus, "true", "false"),
 		"token-stray": one(`The global token x ("Bootstrap Token", bootstrapped 2026-01-02T03:04:05Z) is in dc2, but not `+
 			"in the primary dc1.", "/v1/acl/tokens?dc=dc2", `[`,

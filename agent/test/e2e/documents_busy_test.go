@@ -29,14 +29,14 @@ type pageInUse struct {
 }
 
 var pagesInUse = map[string]pageInUse{
-	"README.md":                  {from: "export CONSUL_HTTP_ADDR", until: "concord leave"},
-	"docs/acl-rules.md":          {token: "root"},
-	"docs/guides/acl.md":         {from: "acl bootstrap"},
-	"docs/guides/cluster.md":     {from: "export CONSUL_HTTP_ADDR"},
-	"docs/guides/outage.md":      {until: "rm -r data3"}, // the recoveries that follow may lose writes
-	"docs/tls.md":                {from: "-encrypt=$KEY"},
-	"docs/gossip-agent.md":       {excuse: "gossip-only agents store no records"},
-	"docs/guides/secure.md": {until: "kill -QUIT"}, // the new cluster denies the load
+	"README.md":              {from: "export CONSUL_HTTP_ADDR", until: "concord leave"},
+	"docs/acl-rules.md":      {token: "root"},
+	"docs/guides/acl.md":     {from: "acl bootstrap"},
+	"docs/guides/cluster.md": {from: "export CONSUL_HTTP_ADDR"},
+	"docs/guides/outage.md":  {until: "rm -r data3"}, // the recoveries that follow may lose writes
+	"docs/tls.md":            {from: "-encrypt=$KEY"},
+	"docs/gossip-agent.md":   {excuse: "gossip-only agents store no records"},
+	"docs/guides/secure.md":  {until: "kill -QUIT"}, // the new cluster denies the load
 }
 
 // The page has a network of its own, so the load runs there as another process of the test's program.

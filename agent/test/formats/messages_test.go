@@ -49,8 +49,9 @@ func TestCommands(t *testing.T) {
 		"record": {Allowed: level.Concord3, Servers: []wire.ServerLevel{{ID: "id", Level: 200}}},
 		"final":  {Allowed: level.Concord3, Final: true}})
 	check(t, "messages/restore.txt", wire.AppendRestore, wire.DecodeRestore, map[string]*wire.Restore{
-		"chunk": {Step: wire.RestoreChunk, ID: "id", Seq: 2, Data: []byte("records")},
-		"end":   {Step: wire.RestoreEnd, ID: "id", Seq: 3, Checksum: 1 << 31, Index: 300}})
+		"chunk":   {Step: wire.RestoreChunk, ID: "id", Seq: 2, Data: []byte("records")},
+		"end":     {Step: wire.RestoreEnd, ID: "id", Seq: 3, Checksum: 1 << 31, Index: 300},
+		"decided": {Step: wire.RestoreEnd, ID: "id", Checked: true, Initial: true, ReviveTokens: true, Rebuilds: 200}})
 }
 
 // numberedSince is how many examples of commands were there before fields got numbers.
@@ -129,6 +130,7 @@ func answers() map[string]any {
 		"history status":   filled(&catalog.HistoryStatus{}),
 		"history":          filled(&catalog.HistoryPage{}, "Old", "New", "Definition"),
 		"undone":           filled(&catalog.Undone{}, "Old", "New"),
+		"backups":          filled(&catalog.Backups{}),
 		"past keys":        filled(&catalog.PastKeys{}),
 		"reverted":         filled(&catalog.Reverted{}),
 		"purged":           filled(&catalog.Purged{}),
