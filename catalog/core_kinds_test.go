@@ -104,6 +104,7 @@ func TestEveryTableIsTakenOver(t *testing.T) {
 	r.Check.Definition.Probe = &Probe{SessionName: "s"}
 	place := Coordinate{Node: "n", Coord: coordinate.New()}
 	for i, c := range []Command{r, &UpdateCoordinates{[]Coordinate{place}}, &SetAutopilot{}, &KVWrite{Op: KVSet, Key: "a"},
+		&NoteBackup{Interval: time.Hour},
 		&KVWrite{Op: KVSet, Key: "b"}, &KVWrite{Op: KVDelete, Key: "a"},
 		&CreateSession{Session{ID: idA, Node: "n", Behavior: BehaviorRelease}},
 		&KVWrite{Op: KVLock, Key: "b", Session: idA},

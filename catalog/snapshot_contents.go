@@ -49,7 +49,7 @@ func (q *ContentsQuery) data(r *reader) string {
 		return "keys"
 	case !q.Secondary && anyRecord(r, tableConfigEntries, q.isWritten):
 		return "config entries"
-	case !q.Secondary && anyRecord(r, tablePolicies, isCustom):
+	case !q.Secondary && anyRecord(r, tablePolicies, r.isCustom):
 		return "ACL policies"
 	case !q.Secondary && r.exists(key(tableRoles)):
 		return "ACL roles"
@@ -95,15 +95,21 @@ func (q *ContentsQuery) isWritten(e *ConfigEntry) bool {
 	})
 }
 
-func isCustom(p *Policy) bool {
-	return !slices.ContainsFunc(acl.Builtins, func(b acl.Builtin) bool { return b.ID == p.ID })
+// isCustom also passes over the policies of the anonymous token, which open DNS.
+func (r *reader) isCustom(p *Policy) bool {
+	anonymous := r.token(AnonymousID)
+	return !slices.ContainsFunc(acl.Builtins, func(b acl.Builtin) bool { return b.ID == p.ID }) &&
+		(anonymous == nil || !hasLink(anonymous.Policies, p.ID))
 }
 
 // isSetup tells whether a token is one that a new cluster needs before it can restore anything, or is an agent's.
 func (t *Token) isSetup() bool {
-	onlyNodes := len(t.NodeIdentities) > 0 &&
-		len(t.Policies)+len(t.Roles)+len(t.ServiceIdentities)+len(t.TemplatedPolicies) == 0
-	return onlyNodes || t.AccessorID == AnonymousID || t.IsGuest() ||
+	ofAgents := len(t.NodeIdentities)+len(t.TemplatedPolicies) > 0 &&
+		len(t.Policies)+len(t.Roles)+len(t.ServiceIdentities) == 0 &&
+		!slices.ContainsFunc(t.TemplatedPolicies, func(p TemplatedPolicy) bool {
+			return p.TemplateName != "builtin/node" && p.TemplateName != "builtin/dns"
+		})
+	return ofAgents || t.AccessorID == AnonymousID || t.IsGuest() ||
 		slices.Contains([]string{BootstrapDescription, InitialDescription, OperatorDescription}, t.Description)
 }
 

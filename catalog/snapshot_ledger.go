@@ -30,7 +30,7 @@ func lastingRow(k, value []byte) (row, error) {
 type Ledger struct {
 	// Unrecorded is the index of the last restore that has marked no tokens; 0: there was none.
 	Unrecorded uint64
-	// RebuiltFrom are the snapshots that the cluster restored while it had no data.
+	// RebuiltFrom has the newest restored snapshot of each cluster that this one took over while it had no data.
 	RebuiltFrom []SavedBy
 	RaftIndex
 }
@@ -43,6 +43,14 @@ type SavedBy struct {
 
 // maxRebuiltFrom bounds Ledger.RebuiltFrom.
 const maxRebuiltFrom = 8
+
+func (l *Ledger) noteRebuild(from SavedBy) {
+	if i := slices.IndexFunc(l.RebuiltFrom, func(s SavedBy) bool { return s.Cluster == from.Cluster }); i >= 0 {
+		l.RebuiltFrom[i].Index = max(l.RebuiltFrom[i].Index, from.Index)
+		return
+	}
+	l.RebuiltFrom = append(l.RebuiltFrom[max(0, len(l.RebuiltFrom)+1-maxRebuiltFrom):], from)
+}
 
 func (l *Ledger) Fields(c *field.Coder) {
 	c.Uint64(&l.Unrecorded)
@@ -151,7 +159,7 @@ type Succession struct {
 	Index, Former uint64
 	// ReviveTokens lets revoked tokens be valid again.
 	ReviveTokens bool
-	// Rebuilds is the snapshot, if the cluster had no data.
+	// Rebuilds is the snapshot, if it belongs into Ledger.RebuiltFrom.
 	Rebuilds SavedBy
 }
 
@@ -180,8 +188,7 @@ func (s *Succession) CarryOver(format uint8, txn Txn) error {
 	}
 	ledger := old.ledger(s.Former)
 	if ledger.RaftIndex = a.now(); s.Rebuilds.Cluster != "" {
-		ledger.RebuiltFrom = append(ledger.RebuiltFrom, s.Rebuilds)
-		ledger.RebuiltFrom = ledger.RebuiltFrom[max(0, len(ledger.RebuiltFrom)-maxRebuiltFrom):]
+		ledger.noteRebuild(s.Rebuilds)
 	}
 	a.setRecord(ledgerKey, ledger)
 	return errors.Join(a.err, old.err)

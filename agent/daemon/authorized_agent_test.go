@@ -57,6 +57,7 @@ func TestAgentAsksForPermissions(t *testing.T) {
 		"OnlyPassing": true, // every DNS answer shows it
 		"Votes":       true, // a readiness probe has no token
 		"Ready":       true, // likewise
+		"ExplainDNS":  true, // it shows what the client's own reads return
 		"Change":      true} // each change asks for itself
 	nobody := reflect.ValueOf(a.As(""))
 	for i := range nobody.NumMethod() {

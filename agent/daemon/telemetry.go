@@ -83,12 +83,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	defer func() { <-r.turn }()
 	r.runtime(set)
 	r.resources(set)
-	set("xds.server.streams", "Open xDS streams from proxies to this agent.",
-		float64(r.agent.streams.Load()), telemetry.Label{Name: "version", Value: "v3"})
-	set("xds.server.streams_rejecting", "Connected proxies that have rejected part of their configuration (xDS NACK).",
-		float64(len(r.agent.rejections.List())))
-	set("mesh.peer_routes_ignored", "Proxies of this agent that cannot follow the router or splitter of a peer's service.",
-		float64(r.agent.mesh.IgnoringPeerRoutes()))
+	r.proxies(set)
 	defer r.certificates(ctx, set) // last, because a server that has just started may not answer
 	var st raft.Status
 	var load node.Load
@@ -146,6 +141,15 @@ func (r *reports) gauges(set telemetry.Set) {
 	r.backups(ctx, set)
 	r.autopilot(ctx, set, st.Role == raft.Leader)
 	r.links(ctx, set, st.Role == raft.Leader)
+}
+
+func (r *reports) proxies(set telemetry.Set) {
+	set("xds.server.streams", "Open xDS streams from proxies to this agent.",
+		float64(r.agent.streams.Load()), telemetry.Label{Name: "version", Value: "v3"})
+	set("xds.server.streams_rejecting", "Connected proxies that have rejected part of their configuration (xDS NACK).",
+		float64(len(r.agent.rejections.List())))
+	set("mesh.peer_routes_ignored", "Proxies of this agent that cannot follow the router or splitter of a peer's service.",
+		float64(r.agent.mesh.IgnoringPeerRoutes()))
 }
 
 func (r *reports) keyRoom(ctx context.Context, set telemetry.Set) {

@@ -66,7 +66,7 @@ func TestFullDisksRefuseOnlyGrowth(t *testing.T) {
 		requireDisksFull(t, agent.give(&catalog.RevertKeys{Scope: catalog.KeyScope{Key: "once"},
 			At: catalog.Moment{Index: first.Result.Index}}))
 		restore := func(step wire.RestoreStep) *wire.Response {
-			return agent.ask(&wire.Request{Command: wire.AppendRestore(nil, &wire.Restore{Step: step, ID: "r"})})
+			return agent.ask(&wire.Request{Command: wire.AppendRestore(nil, &wire.Restore{Step: step, ID: "r", Checked: true})})
 		}
 		require.Equal(t, wire.OK, restore(wire.RestoreBegin).Code)
 		requireDisksFull(t, restore(wire.RestoreChunk))

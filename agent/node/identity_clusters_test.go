@@ -164,7 +164,7 @@ func TestNewAgentIsNotCaptured(t *testing.T) {
 
 func restoreFrom(t *testing.T, to, from *host) {
 	for _, step := range []wire.RestoreStep{wire.RestoreBegin, wire.RestoreEnd} {
-		r := &wire.Restore{Step: step, ID: "1@" + string(from.Cluster())}
+		r := &wire.Restore{Step: step, ID: "1@" + string(from.Cluster()), Checked: true}
 		require.True(t, to.ask(&wire.Request{Command: wire.AppendRestore(nil, r)}).Result.OK)
 	}
 }

@@ -29,7 +29,8 @@ func (s *server) standing(contents *catalog.Contents) *wire.Standing {
 	return st
 }
 
-// ownSnapshot refuses to begin the restore of another cluster's snapshot over data, if the agent has not checked that.
+// ownSnapshot is about the agents of concord.7, which check nothing. They may not restore another cluster's snapshot over
+// data. With ACLs, they may restore nothing once the upgrade is finished, because they would revive revoked tokens.
 func (p *proposals) ownSnapshot(w *write) decision {
 	if !wire.IsRestore(w.Req.Command) {
 		return pass()
@@ -41,12 +42,16 @@ func (p *proposals) ownSnapshot(w *write) decision {
 	if !p.s.dedup.ready() { // a new leader's state may lack the data
 		return retry()
 	}
+	const remedy = "restore through an agent with the servers' release"
+	if p.s.n.cfg.ACL.Enabled && p.s.levels.Stored() >= catalog.SinceLedger {
+		return respond(refused("this agent would make revoked tokens valid again: " + remedy))
+	}
 	return p.awaitQuery(querying, p.s.n.contentsQuery(), func(result any) decision {
 		st := p.s.standing(result.(*catalog.Contents))
 		if st.Data == "" || clusterid.ID(st.Cluster).Owns(clusterid.ID(step.Origin()), st.Formers) {
 			return pass()
 		}
 		return respond(refused("the snapshot is not this cluster's own, and this cluster has " + st.Data +
-			": to overwrite them, restore through an agent with the servers' release"))
+			": to overwrite them, " + remedy))
 	})
 }

@@ -19,6 +19,9 @@ func eachForwarded(t *testing.T, which func(*wire.Request) bool, test func(*test
 		if keys, is := p.(*wire.ChangeAllKeys); is {
 			keys.Sealed = []byte("operation")
 		}
+		if copies, is := p.(*wire.Copies); is {
+			copies.Action = wire.DeleteCopy
+		}
 		req := &wire.Request{Procedure: p, Token: "watched", Timeout: time.Minute}
 		if procedureOf(req).at != atReceiver && which(req) {
 			t.Run(fmt.Sprintf("%T", p), func(t *testing.T) {

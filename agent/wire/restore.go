@@ -47,7 +47,7 @@ type Restore struct {
 	// Initial says at the end that the cluster has served nobody yet, so that its state needs no copy.
 	Initial bool
 	// ReviveTokens and Rebuilds count only from catalog.SinceLedger on, which all servers that ignore them are below.
-	// Rebuilds is the index of the archive if the cluster has no data.
+	// Rebuilds is the index of the archive if the cluster has no data, or was rebuilt from the same cluster before.
 	ReviveTokens bool
 	Rebuilds     uint64
 }

@@ -38,9 +38,10 @@ var (
 		wholeRaft}
 	swimCodec = format[swim.Packet]{genPacket, func(p []byte, m swim.Packet) []byte { return AppendPacket(p, &m) }, decodeTwice, wholePacket}
 	command   = format[catalog.Command]{genCommand, AppendCommand, DecodeCommand, wholeCommand}
-	restore   = format[Restore]{genRestore, func(p []byte, c Restore) []byte { return AppendRestore(p, &c) }, DecodeRestore, nil}
-	fired     = format[userevent.Event]{genEvent, func(p []byte, e userevent.Event) []byte { return AppendEvent(p, &e) }, DecodeEvent, nil}
-	request   = format[Request]{genRequest, func(p []byte, q Request) []byte { return AppendRequest(p, &q) },
+	restore   = format[Restore]{genRestore, func(p []byte, c Restore) []byte { return AppendRestore(p, &c) }, DecodeRestore,
+		wholeRestore}
+	fired   = format[userevent.Event]{genEvent, func(p []byte, e userevent.Event) []byte { return AppendEvent(p, &e) }, DecodeEvent, nil}
+	request = format[Request]{genRequest, func(p []byte, q Request) []byte { return AppendRequest(p, &q) },
 		DecodeRequest, wholeRequest}
 	response = format[Response]{genResponse, func(p []byte, s Response) []byte { return AppendResponse(p, &s) },
 		DecodeResponse, wholeResponse}
@@ -210,6 +211,16 @@ func wholeResponse(s Response) []byte {
 	p = append(msgpack.AppendArray([]byte{Version}, 21), p[2:]...)
 	p = appendPosition(append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0, 0), Position{})
 	return append(p, msgpack.CodeStr)
+}
+
+// wholeRestore writes the last fields even if they are empty.
+func wholeRestore(c Restore) []byte {
+	if c.Rebuilds != 0 {
+		return AppendRestore(nil, &c)
+	}
+	c.Rebuilds = 1
+	p := AppendRestore(nil, &c)
+	return msgpack.AppendUint(p[:len(p)-1], 0)
 }
 
 // wholeCommand writes the last field of a command even if it is empty.

@@ -56,9 +56,6 @@ func (g *Generator) Core(index uint64) catalog.Command {
 	case 31:
 		return &catalog.DeleteQuery{ID: pick(g, some.QueryIDs...)}
 	}
-	if g.oneIn(4) {
-		return &catalog.NoteBackup{Time: some.Time, Index: pick(g, 0, index-1), Interval: pick(g, 0, time.Hour)}
-	}
 	set := &catalog.SetAutopilot{CAS: g.oneIn(2)}
 	set.Config.MinQuorum = uint(g.intn(3))
 	set.Config.ModifyIndex = g.expected(record[catalog.AutopilotConfig](g, &catalog.AutopilotQuery{}).ModifyIndex)

@@ -93,8 +93,11 @@ func (x *explaining) parse(name, datacenter string) error {
 	cfg := x.s.cfg.Load()
 	x.name = strings.TrimSuffix(name, ".") + "."
 	if cfg.ours(strings.ToLower(x.name)) == "" || strings.EqualFold(x.name, cfg.Domain) { // the service consul
-		if !strings.HasSuffix(x.name, ".service.") {
+		lower := strings.ToLower(x.name)
+		if !strings.Contains(lower, ".service.") {
 			x.name += "service."
+		} else if !strings.HasSuffix(lower, ".service.") {
+			return BadName(fmt.Sprintf("%.300q is not in this agent's domain %s", name, cfg.Domain))
 		}
 		x.name += strings.TrimPrefix(datacenter+".", ".") + cfg.Domain
 	}
@@ -115,7 +118,7 @@ func (x *explaining) parse(name, datacenter string) error {
 			name, cfg.Domain))
 	}
 	x.parsed = *asked[0]
-	x.written, _, _ = strings.Cut(strings.ToLower(x.name), ".service.")
+	x.written, _, _ = strings.CutLast(strings.ToLower(x.name), ".service.")
 	if labels := strings.Split(strings.ToLower(x.name), "."); len(asked) > 1 && labels[1] == portLabel &&
 		len(asked[1].Tags) > 0 && strings.HasPrefix(asked[1].Tags[0], labels[0]+"."+portLabel) {
 		x.port = labels[0]

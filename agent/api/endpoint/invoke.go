@@ -21,6 +21,7 @@ type Input struct {
 	Source string // the IP address of the client, if a proxy or another agent has forwarded its request
 	Node   string // of the agent that the client asked
 	Strict bool   // the client does not see the fields that Consul lacks
+	Head   bool   // the client gets no body
 	Trail  *Trail // collects the audit record of a write; may be nil
 }
 

@@ -33,7 +33,7 @@ func saveSnapshot(q *request) (any, error) {
 		}
 		return saved, archiveFailure(err)
 	}, func(saved *archive.Saved) {
-		if !confirms {
+		if !confirms && !q.Head {
 			q.noteDownload(saved.Meta.Index)
 		}
 	})

@@ -21,7 +21,7 @@ type BackupNote struct {
 }
 
 func readBackups(q *request) (any, error) {
-	v, err := q.call.Read(&catalog.BackupsQuery{})
+	v, err := q.call.ValueOf(q.call.Query(&catalog.BackupsQuery{}))
 	if err != nil {
 		return nil, err
 	}

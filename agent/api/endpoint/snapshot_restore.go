@@ -34,7 +34,10 @@ func (q *request) withUpload(use func(*archive.State) (any, error)) (any, error)
 		return nil, archiveFailure(err)
 	}
 	q.call.End() // this stops the clock of the timeouts, because the upload may take any time
-	return q.withState(body, use)
+	return q.withState(body, func(state *archive.State) (any, error) {
+		state.Overwrite = q.Params.Get("overwrite")
+		return use(state)
+	})
 }
 
 // mayRestore asks the servers before the body is read.
@@ -52,8 +55,7 @@ func (q *request) withState(from io.Reader, use func(*archive.State) (any, error
 	}
 	defer state.Close()
 	state.Credentials = q.api.cfg.Credentials
-	state.Options = archive.Options{Overwrite: q.Params.Get("overwrite"), ReviveTokens: q.has("revive-tokens"),
-		AllowNoCopy: q.has("allow-no-copy")}
+	state.Options = archive.Options{ReviveTokens: q.has("revive-tokens"), AllowNoCopy: q.has("allow-no-copy")}
 	if q.api.cfg.ACLs {
 		state.Caller = q.agent().Token()
 	}

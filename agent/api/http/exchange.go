@@ -30,7 +30,7 @@ func (s *Server) newExchange(c *conn, w http.ResponseWriter, r *http.Request, ro
 	x := &exchange{s: s, w: w, r: r, conn: c}
 	source, _, _ := strings.Cut(firstValue(r.Header, "X-Forwarded-For"), ",")
 	x.in = endpoint.Input{Route: route, Arg: arg, Body: requestBody{x}, Accept: firstValue(r.Header, "Accept"),
-		Source: strings.TrimSpace(source), Node: s.cfg.NodeName, Strict: s.strictFor(r)}
+		Source: strings.TrimSpace(source), Node: s.cfg.NodeName, Strict: s.strictFor(r), Head: r.Method == http.MethodHead}
 	if r.URL.RawQuery != "" {
 		x.in.Params, x.badQuery = url.ParseQuery(r.URL.RawQuery)
 	}

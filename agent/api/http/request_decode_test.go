@@ -17,6 +17,7 @@ import (
 var jsonBodies = map[string]string{
 	"/v1/catalog/register":                 `{"Node":"n","Address":"1.2.3.4","Service":{"Service":"s"},"Check":{"Name":"c"}}`,
 	"/v1/catalog/deregister":               `{"Node":"n","ServiceID":"s"}`,
+	"/v1/snapshot/backups":                 `{"Index":1}`,
 	"/v1/stream":                           `{"Reads":[{"Name":"a","Path":"/v1/kv/a"}]}`,
 	"/v1/txn":                              `[{"KV":{"Verb":"set","Key":"a","Value":"aGk="}}]`,
 	"/v1/coordinate/update":                `{"Node":"n","Coord":` + atOrigin + `}`,
@@ -56,7 +57,7 @@ var jsonBodies = map[string]string{
 // Package entrytext reads configuration entries, and has tests of its own. TestBodiesOfIntentions looks at intentions.
 var otherBodies = []string{"/v1/config", "/v1/connect/intentions", "/v1/connect/intentions/exact",
 	"/v1/connect/intentions/{intention}", "/v1/discovery-chain/{service}", "/v1/kv/{key}", "/v1/event/fire/{name}",
-	"/v1/snapshot", "/v1/session/create", "/v1/internal/ui/proofread"}
+	"/v1/snapshot", "/v1/snapshot/dry-run", "/v1/session/create", "/v1/internal/ui/proofread"}
 
 // An unknown field in a write is a typo. Without the field, the write would do something else and still report success.
 func TestUnknownFieldsOfWritesAreRefused(t *testing.T) {

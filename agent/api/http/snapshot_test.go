@@ -20,7 +20,7 @@ import (
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	page := answer(&catalog.SnapshotPage{Index: 7, Term: 2})
-	w := request1(t, &fake{resp: page}, "GET", "/v1/snapshot?stale", "")
+	w := request1(t, &fake{resp: page}, "GET", "/v1/snapshot?stale&confirm", "")
 	require.Equal(t, 200, w.Code)
 	require.Equal(t, "application/x-gzip", w.Header().Get("Content-Type"))
 	require.Equal(t, "7", w.Header().Get("X-Consul-Index"))
@@ -37,21 +37,26 @@ func TestSnapshot(t *testing.T) {
 		require.Equal(t, wire.Stale, req.Read.Consistency)
 		return page
 	}}
-	m, err = archive.Read(request1(t, f, "GET", "/v1/snapshot?stale", "").Body, func(archive.Record) error { return nil })
+	m, err = archive.Read(request1(t, f, "GET", "/v1/snapshot?stale&confirm", "").Body, func(archive.Record) error { return nil })
 	require.NoError(t, err)
 	require.Equal(t, "prod", m.Cluster)
+	var step []byte
 	f = &fake{respond: func(req *wire.Request) *wire.Response {
-		if req.Read != nil { // the present virtual addresses
+		switch {
+		case req.Read != nil: // the present virtual addresses and tokens
 			return page
+		case req.Procedure != nil:
+			return &wire.Response{Reply: &wire.Reply{Standing: &wire.Standing{}}}
 		}
+		step = req.Command
 		return written
 	}}
 	w2 := request1(t, f, "PUT", "/v1/snapshot", w.Body.String())
 	require.Equal(t, 200, w2.Code, w2.Body)
 	require.Empty(t, w2.Body)
-	last, err := wire.DecodeRestore(f.asked.Command)
+	last, err := wire.DecodeRestore(step)
 	require.NoError(t, err)
-	require.Equal(t, wire.Restore{Step: wire.RestoreEnd, ID: last.ID, Index: 7}, last)
+	require.Equal(t, wire.Restore{Step: wire.RestoreEnd, ID: last.ID, Index: 7, Rebuilds: 7}, last)
 
 	for _, c := range []struct {
 		method, target, body string
@@ -94,7 +99,7 @@ func TestSnapshotsAtOnceAreBounded(t *testing.T) {
 	s := New(Config{}, &fake{resp: answer(&catalog.SnapshotPage{Index: 7, Term: 2})}, hclog.NewNullLogger())
 	var downloads []endpoint.Download
 	for range endpoint.MaxSnapshots {
-		x := exchangeOf(s, httptest.NewRecorder(), "/v1/snapshot")
+		x := exchangeOf(s, httptest.NewRecorder(), "/v1/snapshot?confirm")
 		result, err := s.api.Invoke(&x.call, &x.in)
 		require.NoError(t, err)
 		downloads = append(downloads, result.Body.(endpoint.Download))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"concord/catalog"
+	"concord/catalog/acl"
 	"concord/catalog/acl/policy"
 )
 
@@ -28,6 +29,7 @@ var (
 	errTokenKept    = errors.New("the cluster has issued it")
 	errTokenDropped = errors.New("it was not kept, because an earlier restore may have brought it from another cluster")
 	errCallerKept   = errors.New("it has restored the snapshot: delete it if you no longer need it")
+	errManagerKept  = errors.New("the token that has restored the snapshot expires, and no other management token is left")
 	errCallerRights = errors.New("it has restored the snapshot, so it gets the policy " + callerPolicy + ", which has " +
 		callerRules + ": delete that policy if you no longer need it")
 )
@@ -54,6 +56,7 @@ func (s *State) exchangeTokens(now *excerpt) error {
 	if err := x.leaveOutRevoked(saved.([]*catalog.Token)); err != nil {
 		return err
 	}
+	x.keepManagers(saved.([]*catalog.Token))
 	if len(x.added) > 0 {
 		s.least = x.index + leap // the writes that come during the restore do not reach it, so it is the restore's index
 	}
@@ -117,6 +120,33 @@ func (x *exchange) keepCaller() error {
 	return err
 }
 
+// keepManagers keeps the operator from being locked out when the caller's token expires.
+func (x *exchange) keepManagers(saved []*catalog.Token) {
+	if !slices.ContainsFunc(x.present, func(t *catalog.Token) bool { return x.isCaller(t) && !t.ExpirationTime.IsZero() }) {
+		return
+	}
+	managers := slices.DeleteFunc(slices.Clone(x.present), func(t *catalog.Token) bool { return !managesForGood(t) })
+	accessors, secrets := lookUp(slices.Concat(saved, x.added))
+	if slices.ContainsFunc(managers, func(t *catalog.Token) bool { return managesForGood(secrets[t.SecretID]) }) {
+		return
+	}
+	for _, t := range managers {
+		x.replace(t, secrets[t.SecretID], accessors[t.AccessorID])
+		x.s.Kept.addToken(t, errManagerKept)
+	}
+}
+
+func managesForGood(t *catalog.Token) bool {
+	return t != nil && t.ExpirationTime.IsZero() && !t.IsGuest() &&
+		slices.ContainsFunc(t.Policies, func(p catalog.Link) bool { return p.ID == acl.ManagementID })
+}
+
+// replace adds a token instead of those of the archive that have its secret or its accessor ID. These may be nil.
+func (x *exchange) replace(t *catalog.Token, others ...*catalog.Token) {
+	x.removed = append(x.removed, slices.DeleteFunc(others, func(t *catalog.Token) bool { return t == nil })...)
+	x.added = append(x.added, t)
+}
+
 // keepIssued goes through the cluster's credentials. One that the archive has too gets its permissions from there.
 func (x *exchange) keepIssued(saved []*catalog.Token) {
 	accessors, secrets := lookUp(saved)
@@ -138,14 +168,9 @@ func (x *exchange) keepIssued(saved []*catalog.Token) {
 		case same != nil && same == rival:
 			// The cluster had issued it when it saved the archive, and so all tokens that it had created later.
 			x.keptFrom = min(x.keptFrom, same.CreateIndex)
-			x.removed, x.added = append(x.removed, same), append(x.added, same)
+			x.replace(same, same)
 		default:
-			for _, other := range []*catalog.Token{same, rival} { // such as that of an earlier agent with the name
-				if other != nil {
-					x.removed = append(x.removed, other)
-				}
-			}
-			if x.added = append(x.added, t); same == nil {
+			if x.replace(t, same, rival); same == nil { // the rival may be of an earlier agent with the name
 				x.s.Kept.addToken(t, errTokenKept)
 			}
 		}

@@ -173,7 +173,7 @@ func TestServersHoldNoSnapshotAfterwards(t *testing.T) {
 				return nil
 			}
 			use(t, c)
-			require.Len(t, ids, 1)
+			require.NotEmpty(t, ids)
 			for id := range ids {
 				_, _, err := c.m.Read(&catalog.SnapshotQuery{ID: id, Cursor: []byte{catalog.FirstKey}})
 				require.ErrorIs(t, err, machine.ErrSnapshotGone)

@@ -82,7 +82,7 @@ func (r *restore) run(ctx context.Context, s *State) (err error) {
 	}
 	r.needs = s.l.needs
 	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1, Initial: s.Initial, ReviveTokens: s.ReviveTokens}
-	if s.standing.Data == "" && !s.continued() {
+	if (s.standing.Data == "" || s.own()) && !s.continued() {
 		end.Rebuilds = s.Index
 	}
 	chunks := pipeline{r: r}

@@ -77,6 +77,11 @@ func TestARebuiltClusterKnowsWhatItsSnapshotHadRevoked(t *testing.T) {
 	c.restore(t, newer, Credentials{}, "kept")
 	require.Contains(t, c.restore(t, older, Credentials{}, "kept"), errTokenRevoked.Error())
 	require.NotContains(t, c.restore(t, lost.save(t), Credentials{}, "kept", "late"), "late")
+	lost.issue(t, "brief")
+	between := lost.save(t)
+	lost.revoke(t, "brief")
+	c.restore(t, lost.save(t), Credentials{}, "kept", "late")
+	require.Contains(t, c.restore(t, between, Credentials{}, "kept", "late"), errTokenRevoked.Error())
 }
 
 func TestAClusterThatWasRolledBackHasNotRevokedItsLaterTokens(t *testing.T) {

@@ -31,7 +31,7 @@ func TestACLsWarnOfWhatDeniesNothing(t *testing.T) {
 		token, backup := a.create("/v1/acl/token", `{"Description": "leaked"}`), filepath.Join(w.dir, "backup.snap")
 		a.run("snapshot", "save", backup)
 		a.run("acl", "token", "delete", "-accessor-id="+token.AccessorID)
-		out := a.run("snapshot", "restore", backup)
+		out := a.run("snapshot", "restore", "-revive-tokens", backup)
 		require.Regexp(w, `^Restored snapshot\nWarning: .*\n1 revived .*\n +"leaked" \(`+token.AccessorID, out)
 		require.Regexp(w, "revived tokens: .*"+token.AccessorID, a.Log())
 		require.NotContains(w, out+a.Log(), token.SecretID)

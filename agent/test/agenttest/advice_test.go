@@ -54,6 +54,7 @@ var otherTopics = map[string]string{
 	"services": "service-down service-unknown service-degraded service-flapping service-lost node-failing maintenance",
 	"tokens and certificates": "token-stray token-local-manager agent-token-denied service-token-denied acl-open " +
 		"certificate-ends root-ends renewal-fails gateway-certificate-ends handshake-fails",
+	"backups":  "backup-none backup-overdue",
 	"links":    "replication-fails datacenter-unreachable peering-fails export-incomplete peer-routes-ignored",
 	"upgrades": "data-newer versions-mixed upgrade-unfinished server-too-old",
 	"Consul":   "servers-mixed federation-mixed agents-denied agents-unserved agents-unheard consul-agents rehearsal",

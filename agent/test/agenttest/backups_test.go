@@ -37,6 +37,7 @@ func TestOnlyACompletedDownloadIsABackup(t *testing.T) {
 		_, err = io.CopyN(io.Discard, resp.Body, 100)
 		require.NoError(w, err)
 		resp.Body.Close()
+		require.True(w, a.Do(patience, "HEAD", "/v1/snapshot", "").OK())
 		a.refuses("snapshot", "save", filepath.Join(w.TempDir(), "missing", "backup.snap"))
 		time.Sleep(time.Minute)
 		require.Zero(w, a.backups().Time)

@@ -278,7 +278,7 @@ func TestDevAgentSaysThatItIgnoresItsDataDir(t *testing.T) {
 		a.Restart()
 		a.awaitBody("/v1/kv/k?raw", "stored")
 		require.Nil(w, a.finding("in-memory"))
-		a.run("snapshot", "restore", backup)
+		a.run("snapshot", "restore", a.overwriteFlag(), backup)
 		a.awaitBody("/v1/kv/k?raw", "in memory")
 	})
 }

@@ -61,6 +61,7 @@ func TestExplainNamesEachCause(t *testing.T) {
 			{"my db", "A", "spaced:name"},
 			{"secret", "A", "hidden:token"},
 			{"mail", "A", "alias:"},
+			{"MAIL.SERVICE", "A", "alias:"},
 			{"nothing", "A", ""},
 		} {
 			e := get[dnsapi.Explanation](a, "/v1/agent/dns/explain/"+url.PathEscape(c[0])+"?type="+c[1])
@@ -82,6 +83,7 @@ func TestExplainNamesEachCause(t *testing.T) {
 		}
 		require.Contains(w, a.finds("explain", "secret"), `token: DNS uses the dns token, which lacks service:read on "secret"`)
 		require.Contains(w, a.refuses("explain", "c1.node.consul"), "is no name of a service")
+		require.Contains(w, a.refuses("explain", "web.service.example"), "is not in this agent's domain")
 
 		a.Token = a.tokenFor("narrow", `node "failing" { policy = "read" } service "web" { policy = "read" }`)
 		out := a.finds("explain", "web")

@@ -47,8 +47,10 @@ const growthRequests = `
 	POST /v1/internal/acl/authorize [{"Resource":"acl","Access":"read"}]
 	POST /v1/discovery-chain/web {"OverrideProtocol":"http"}`
 
-// routesWithoutState have no case: they pass on a log, metrics or another server's response, as time goes by.
-var routesWithoutState = []string{"/v1/agent/monitor", "/v1/agent/metrics/stream", "/v1/internal/ui/metrics-proxy/{path}"}
+// routesWithoutState have no case: they pass on a log, metrics or another server's response, as time goes by, or read
+// the copy of a replaced state.
+var routesWithoutState = []string{"/v1/agent/monitor", "/v1/agent/metrics/stream", "/v1/internal/ui/metrics-proxy/{path}",
+	"/v1/snapshot/copy/{index}"}
 
 // usualRPCArgs name the subjects. A method ignores the arguments of the others.
 var usualRPCArgs = rpcArgs{"Datacenter": "dc1", "Token": RootToken, "Node": "home", "ServiceName": "web", "Name": "web",

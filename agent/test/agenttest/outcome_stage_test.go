@@ -144,6 +144,9 @@ func (s *stage) state(g *requestGenerator) stageState {
 // bookkeeping are the tables that change without a request: three for the indexes of topics, and the uses of tokens.
 var bookkeeping = []byte{0x19, 0x1a, 0x1b, 0x35}
 
+// tokenMarks begins the rows by which even a restore that is given up notes the tokens that the cluster has had.
+const tokenMarks = "\x3at"
+
 // rows reads all tables, so a new one needs no line here. It leaves out what faults change: the caller's token, and
 // the records of the agents, which follow gossip and anti-entropy.
 func (s *stage) rows() stageState {
@@ -158,7 +161,7 @@ func (s *stage) rows() stageState {
 	for key, value, rest, ok := catalog.CutRecord(page.Records); ok; key, value, rest, ok = catalog.CutRecord(rest) {
 		row := string(key) + string(value)
 		if !slices.Contains(bookkeeping, key[0]) && !strings.Contains(row, localPrefix) &&
-			!strings.Contains(row, callerAccessor) {
+			!strings.Contains(row, callerAccessor) && !strings.HasPrefix(row, tokenMarks) {
 			rows[string(key)] = row
 		}
 	}

@@ -28,8 +28,10 @@ func (a *Agent) backUp() string {
 }
 
 // overwriting is the path at which the agent's cluster takes any snapshot.
-func (a *Agent) overwriting() string {
-	return "/v1/snapshot?overwrite=" + regexp.MustCompile(`^\w+`).FindString(a.clusterID())
+func (a *Agent) overwriting() string { return "/v1/snapshot?" + a.overwriteFlag()[1:] }
+
+func (a *Agent) overwriteFlag() string {
+	return "-overwrite=" + regexp.MustCompile(`^\w+`).FindString(a.clusterID())
 }
 
 // stagingBackup is a snapshot of another cluster, which has the key "staging".
@@ -67,6 +69,9 @@ func TestOnlyDataProtectsAClusterFromAForeignSnapshot(t *testing.T) {
 				w.await("the entry", shows(a, "/v1/config/proxy-defaults/global", "http"))
 				a.Put("/v1/agent/service/register", `{"Name":"web","Check":{"TTL":"1h"}}`)
 				a.Put("/v1/acl/token", `{"NodeIdentities":[{"NodeName":"c1","Datacenter":"dc1"}]}`)
+				a.Put("/v1/acl/token", `{"TemplatedPolicies":[{"TemplateName":"builtin/dns"}]}`)
+				a.Put("/v1/acl/policy", `{"Name":"dns"}`)
+				a.Put("/v1/acl/token/"+catalog.AnonymousID, `{"Policies":[{"Name":"dns"}]}`)
 				var session struct{ ID string }
 				require.NoError(w, json.Unmarshal([]byte(a.Put("/v1/session/create", "")), &session))
 				for _, step := range []string{"held?acquire=", "freed?acquire=", "freed?release="} {
@@ -101,6 +106,31 @@ func TestTheLeaderRefusesAnUncheckedForeignSnapshot(t *testing.T) {
 			begin := wire.AppendRestore(nil, &wire.Restore{Step: wire.RestoreBegin, ID: "id" + origin})
 			require.Equal(w, want, a.Process().Do(w.Context(), &wire.Request{Command: begin}).Code, origin)
 		}
+	})
+}
+
+func TestAnUncheckedRestoreRevivesNoToken(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, ACL: true}).Servers[0]
+		begin := wire.AppendRestore(nil, &wire.Restore{Step: wire.RestoreBegin, ID: "id@" + a.clusterID()})
+		resp := a.Process().As(RootToken).Do(w.Context(), &wire.Request{Command: begin})
+		require.Contains(w, resp.Err, "would make revoked tokens valid again")
+	})
+}
+
+func TestARestoreByAnExpiringTokenLocksNobodyOut(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		const manages = `"Policies":[{"Name":"global-management"}]}`
+		a := w.Cluster(Spec{Servers: 1, ACL: true}).Servers[0]
+		file, first := a.backUp(), get[catalog.Token](a, "/v1/acl/token/self")
+		lasting := a.create("/v1/acl/token", `{"Description":"rotated",`+manages)
+		a.Token = a.create("/v1/acl/token", `{"ExpirationTTL":"2m",`+manages).SecretID
+		a.run("acl", "token", "delete", "-accessor-id="+first.AccessorID)
+		require.Regexp(w, `"rotated".*no other management token is left`, a.run("snapshot", "restore", file))
+		a.Token = lasting.SecretID
+		a.Get("/v1/acl/tokens")
 	})
 }
 

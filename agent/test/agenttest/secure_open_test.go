@@ -14,7 +14,7 @@ func TestSecureOnOpenDataAdvisesNoEmptyDirectory(t *testing.T) {
 		for _, a := range c.Agents() {
 			open := a.Config
 			a.Stop()
-			a.Config = append(open[:len(open):len(open)], "secure = true")
+			a.Config = append(open[:len(open):len(open)], closedConfig)
 			err := a.TryStart()
 			require.ErrorContains(w, err, `"Secure a running cluster"`)
 			require.NotContains(w, err.Error(), "empty")

@@ -243,7 +243,7 @@ func TestCutover(t *testing.T) {
 		{"a stopped server returns", 3, "stop-consul", 2, func(s *site) (bool, bool) { s.usurp(); return false, true },
 			"(?s)(an election|Consul is running on).*" + back},
 		{"a stop fails", 3, "stop-consul", 2, fails, "(?s)stop-consul has failed.*502.*" + back},
-		{"a copy fails", 3, "copy-snapshot", 3, fails, "(?s)copy-snapshot has failed.*" + back},
+		{"a copy fails", 3, "copy-snapshot", 3, fails, "(?s)copy-snapshot has failed.*Delete initial.snap.*" + back},
 		{"an interrupt", 3, "stop-consul", 3, signals(syscall.SIGINT), back},
 		{"a kill before the mask", 3, "copy-snapshot", 1, signals(syscall.SIGKILL), "Copying the snapshot"},
 		{"a mask fails", 3, "mask-consul", 2, fails, "(?s)mask-consul has failed.*" + resume},
@@ -284,10 +284,36 @@ func TestCutover(t *testing.T) {
 				t.Logf("%d acknowledged writes, none lost; the longest pause took %.1f s", count, pause.Seconds())
 				if c.fault == nil {
 					s.requireNoWarnings()
+					s.requireThatARollbackIsNoticed()
 				}
 			})
 		}
 	}
+}
+
+func TestCutoverRefusesASingleServer(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	out, code := s.cutover()
+	require.NotZero(t, code)
+	require.Regexp(t, "(?s)add a temporary second server.*No server was stopped", out)
+	require.Empty(t, s.calls)
+}
+
+func (s *site) requireThatARollbackIsNoticed() {
+	out, code := s.cutover()
+	require.Zero(s.t, code, out)
+	require.Contains(s.t, out, "complete already")
+	p := s.servers[0]
+	p.Kill()
+	require.NoError(s.t, os.RemoveAll(filepath.Join(p.Dir, "data")))
+	testcluster.AddConfigFile(p, "grpc.json", map[string]any{})
+	p.Binary = s.consul
+	p.Start()
+	awaitResponse(s.t, p, "GET", "agent/ready", nil, "^404")
+	out, code = s.cutover()
+	require.NotZero(s.t, code)
+	require.Contains(s.t, out, "Consul is running on s0")
 }
 
 // requireNoWarnings also replaces the client agent.

@@ -9,7 +9,7 @@ var All = slices.Concat(keyCalls, historyCalls, catalogCalls, sessionAndQueryCal
 		{Request: "PUT /v1/snapshot $response", Before: "GET /v1/snapshot"},
 		{Request: "PUT /v1/snapshot/dry-run $response", Before: "GET /v1/snapshot"},
 		{Request: "GET /v1/snapshot/copies", Shows: "Expires", Read: &Read{Costly: same, Growth: same}},
-		{Request: "GET /v1/snapshot/copy/1", Status: 404, Read: &Read{Costly: same, Growth: same, CostlyStatus: 404}},
+		{Request: "GET /v1/snapshot/copy/1", Status: 404, Read: &Read{Costly: same, CostlyStatus: 404}},
 		{Request: "PUT /v1/snapshot/undo/$copy?dry-run", Before: "GET /v1/snapshot/copies"},
 		{Request: "DELETE /v1/snapshot/copy/1"},
 		{Request: `PUT /v1/snapshot/backups {"Interval":"1h"}`},

@@ -40,7 +40,9 @@ export function draw(view) {
     flooder = !outage && flood(view, data.load),
     doubtful = [
       ...(flooder ? [item("warning", flooder)] : []),
-      ...(!outage && data.backups?.Overdue ? [item("warning", "The scheduled backup is overdue. ", lastBackup(data.backups))] : []),
+      ...(!outage && data.backups?.Overdue
+        ? [item("warning", "The scheduled backup is overdue. ", lastBackup(data.backups))]
+        : []),
       ...ofPast(health),
       ...of("critical", "degraded", "warning"),
       ...ofCluster(servers, voters),

@@ -112,6 +112,10 @@ func (c *cutover) fenceAndCopy(ctx context.Context) error {
 		err = c.stop(ctx, last.Server)
 	}
 	if err == nil {
+		c.Copied = true
+		err = c.save()
+	}
+	if err == nil {
 		c.Say("Copying the snapshot to all servers")
 		err = c.do(ctx, CopySnapshot, c.Servers, c.snapshotPath())
 	}
@@ -140,18 +144,21 @@ func (c *cutover) goBack(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w\nStart Consul on all servers yourself. Its data is untouched", errors.Join(err, failed))
 	}
+	if c.Copied {
+		c.Say("Delete initial.snap on all servers: it is outdated, and has the secrets of all tokens")
+	}
 	return c.reset()
 }
 
 // enterConcord does whatever the journal lacks.
 func (c *cutover) enterConcord(ctx context.Context) error {
-	if !c.Ended.IsZero() {
-		c.Say("This cutover is complete already")
-		return nil
-	}
 	if err := c.checkNoConsul(ctx, c.Servers); err != nil {
 		return fmt.Errorf("%w. If you went back to Consul on purpose, delete %s and begin again. Otherwise stop it", err,
 			c.path())
+	}
+	if !c.Ended.IsZero() {
+		c.Say("This cutover is complete already")
+		return c.awaitReady(ctx, c.Servers...)
 	}
 	if err := c.once(ctx, MaskConsul, &c.Masked, "Masking Consul"); err != nil {
 		return err

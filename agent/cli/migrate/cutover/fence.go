@@ -21,7 +21,6 @@ import (
 type leader struct {
 	Server
 	raft raftStats
-	sole bool // it is the only voter, which cannot be fenced
 }
 
 // fence takes Consul's quorum away, and returns the server that has applied every acknowledged write.
@@ -29,6 +28,10 @@ func (c *cutover) fence(ctx context.Context) (*leader, error) {
 	first, voters, err := c.meet(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if len(voters) == 1 {
+		return nil, errors.New("Consul has one voter, which would accept writes after its last snapshot: add a " +
+			"temporary second server, and name both")
 	}
 	c.Marker = markerPrefix + uuid.NewString()
 	followers := without(voters, first.Server)
@@ -43,7 +46,7 @@ func (c *cutover) fence(ctx context.Context) (*leader, error) {
 	if last.raft.Configuration != first.raft.Configuration {
 		return nil, errConfiguration
 	}
-	c.Fenced, last.sole = time.Now(), len(voters) == 1
+	c.Fenced = time.Now()
 	if err := c.stop(ctx, without(c.among(c.Stopped, false), last.Server)...); err != nil {
 		return last, err
 	}
@@ -128,7 +131,7 @@ func (l *leader) checkFenced(ctx context.Context) error {
 			l.raft.LastLogTerm, now.LastLogTerm)}
 	case now.Configuration != l.raft.Configuration:
 		return final{errConfiguration}
-	case now.State == "Leader" && !l.sole:
+	case now.State == "Leader":
 		return errors.New("it still leads, so a follower is still running")
 	}
 	return nil

@@ -33,6 +33,8 @@ type journal struct {
 	// Stopped are the servers at which a stop was attempted.
 	Stopped []string
 	Marker  string
+	// Copied says that a server may have the snapshot.
+	Copied bool
 	// Masking says that a mask may have been attempted. From then on Consul must not start.
 	Masking         bool
 	Masked, Started []string

@@ -59,19 +59,7 @@ func (c *cutover) checkNoConsul(ctx context.Context, servers []Server) error {
 func (c *cutover) awaitConcord(ctx context.Context) error {
 	c.Say("Waiting for Concord to load the snapshot")
 	first := c.Servers[0]
-	ready := func(servers ...Server) error {
-		return c.await(ctx, "Concord is not ready (see its log, and 'doctor')", func() error {
-			ctx, cancel := context.WithTimeout(ctx, responsePatience)
-			defer cancel()
-			return errors.Join(inParallel(servers, func(s Server) error {
-				if _, err := s.API.Until(ctx).Do(http.MethodGet, "/v1/agent/ready", nil, nil); err != nil {
-					return fmt.Errorf("%s: %w", c.node(s), err)
-				}
-				return nil
-			})...)
-		})
-	}
-	if err := ready(first); err != nil {
+	if err := c.awaitReady(ctx, first); err != nil {
 		return err
 	}
 	err := c.await(ctx, "Concord does not serve Consul's last state", func() error {
@@ -82,13 +70,26 @@ func (c *cutover) awaitConcord(ctx context.Context) error {
 	})
 	ended := time.Now()
 	if err == nil {
-		err = ready(c.Servers...)
+		err = c.awaitReady(ctx, c.Servers...)
 	}
 	if err != nil {
 		return err
 	}
 	c.Ended = ended
 	return c.save()
+}
+
+func (c *cutover) awaitReady(ctx context.Context, servers ...Server) error {
+	return c.await(ctx, "Concord is not ready (see its log, and 'doctor')", func() error {
+		ctx, cancel := context.WithTimeout(ctx, responsePatience)
+		defer cancel()
+		return errors.Join(inParallel(servers, func(s Server) error {
+			if _, err := s.API.Until(ctx).Do(http.MethodGet, "/v1/agent/ready", nil, nil); err != nil {
+				return fmt.Errorf("%s: %w", c.node(s), err)
+			}
+			return nil
+		})...)
+	})
 }
 
 var errNotLoaded = fmt.Errorf("its servers have not loaded the snapshot. Stop them, remove the directory server in "+
