@@ -31,7 +31,7 @@ func readBackups(q *request) (any, error) {
 
 func noteBackup(q *request) (any, error) {
 	var note BackupNote
-	if err := q.decodeKnown(&note); err != nil {
+	if err := q.decode(&note); err != nil {
 		return nil, err
 	}
 	cmd := q.backupAt(note.Index)

@@ -143,10 +143,12 @@ func (c *call) upload(doing, path string, query url.Values, from io.Reader) ([]b
 
 // restore succeeds if the state was replaced, even without some records: scripts must not take it for the old one.
 func (c *call) restore(path string, query url.Values, from io.Reader) error {
+	reportHistory := c.watchHistory() // a new cluster takes the snapshot's setting
 	text, header, err := c.upload("Restoring the snapshot", path, query, from)
 	if err != nil {
 		return fmt.Errorf("Error restoring snapshot: %w", err)
 	}
+	defer reportHistory()
 	report := strings.TrimSpace(string(text))
 	if survey.HasExceptions(report) {
 		c.ui.Output("Restored snapshot, with exceptions")

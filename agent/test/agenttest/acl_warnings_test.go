@@ -32,7 +32,7 @@ func TestACLsWarnOfWhatDeniesNothing(t *testing.T) {
 		a.run("snapshot", "save", backup)
 		a.run("acl", "token", "delete", "-accessor-id="+token.AccessorID)
 		out := a.run("snapshot", "restore", "-revive-tokens", backup)
-		require.Regexp(w, `^Restored snapshot\nWarning: .*\n1 revived .*\n +"leaked" \(`+token.AccessorID, out)
+		require.Regexp(w, `^Restored snapshot\nTokens that are valid again .*\n1 ACLToken:\n +"leaked" \(`+token.AccessorID, out)
 		require.Regexp(w, "revived tokens: .*"+token.AccessorID, a.Log())
 		require.NotContains(w, out+a.Log(), token.SecretID)
 	})

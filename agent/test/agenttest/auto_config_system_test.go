@@ -62,7 +62,7 @@ func TestRestoreKeepsTokensOfAutoConfig(t *testing.T) {
 
 		out := plain.Put("/v1/snapshot", backup) // this agent knows nothing of auto_config
 		require.NotContains(w, server.Get("/v1/acl/tokens"), "of an operator")
-		for _, a := range []*Agent{late, again, deleted} {
+		for _, a := range []*Agent{late, again} {
 			had := len(a.Log())
 			a.Restart()
 			w.await("a new certificate for "+a.Name, func() bool {
@@ -70,7 +70,8 @@ func TestRestoreKeepsTokensOfAutoConfig(t *testing.T) {
 			})
 			works(a)
 		}
-		require.Regexp(w, `Auto Config Token for Node .*late.*: it stays valid`, out)
+		require.Regexp(w, `Auto Config Token for Node .*late.*: the cluster has issued it`, out)
+		require.Regexp(w, `Auto Config Token for Node .*deleted.*: it was deleted since`, out)
 
 		// The snapshot of another cluster is restored by mistake.
 		staging := w.NewAgent("staging", fmt.Sprintf(`server = true, bootstrap_expect = 1
@@ -84,7 +85,7 @@ func TestRestoreKeepsTokensOfAutoConfig(t *testing.T) {
 				node.AgentAccessor(name, "dc1"), foreign[i], node.IntroducedDescription(name), name))
 		}
 		own := get[struct{ SecretID string }](server, "/v1/acl/token/"+node.AgentAccessor("late", "dc1")).SecretID
-		server.Put("/v1/snapshot", staging.Get("/v1/snapshot"))
+		server.Put(server.overwriting(), staging.Get("/v1/snapshot"))
 		server.requireTokens(http.StatusOK, own)
 		out = server.Put("/v1/snapshot", backup)
 		server.requireTokens(http.StatusForbidden, foreign...)

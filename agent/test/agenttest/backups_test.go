@@ -10,10 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/agent/api/endpoint"
+	apiendpoint "concord/agent/api/endpoint"
 )
 
-func (a *Agent) backups() endpoint.Backups { return get[endpoint.Backups](a, "/v1/snapshot/backups") }
+func (a *Agent) backups() apiendpoint.Backups {
+	return get[apiendpoint.Backups](a, "/v1/snapshot/backups")
+}
 
 // finds runs a command that reports a finding by the exit code 2.
 func (a *Agent) finds(args ...string) string {

@@ -126,10 +126,10 @@ func (s *search) unanswered() []string {
 
 func (a *Agent) auditFile() string { return a.DataDir + "-audit.json" }
 
-const stateFiles = "server/state/[0-9]*"
+const stateFiles, replacedFiles = "server/state/[0-9]*", "server/replaced"
 
 // files looks at the logs and the data directory, which is as kill -9 would leave it. The place of a file is its row in
-// docs/data-directory.md, if it has one. The files of the state are compressed, and are left to state.
+// docs/data-directory.md, if it has one. The files of the state and of its copies are compressed, and are left to state.
 func (s *search) files(datacenter string, a *Agent) {
 	synctest.Wait()
 	read := func(path string) []byte {
@@ -144,7 +144,7 @@ func (s *search) files(datacenter string, a *Agent) {
 		if i := slices.IndexFunc(dataFiles, func(d dataFile) bool { return d.matches(file) }); i >= 0 {
 			place = dataFiles[i].pattern
 		}
-		if place != stateFiles {
+		if place != stateFiles && place != replacedFiles {
 			s.in(datacenter, strings.TrimSuffix(place, "/*.log"), read(filepath.Join(a.DataDir, file)))
 		}
 	}
@@ -158,9 +158,20 @@ func (s *search) state(datacenter string, a *Agent) {
 	require.Len(s.w, dirs, 1)
 	st, err := pebblestore.Open(dirs[0], pebblestore.Options{})
 	require.NoError(s.w, err)
+	s.rows(datacenter, "server/state", st)
+	dirs, err = filepath.Glob(filepath.Join(a.DataDir, replacedFiles, "*"))
+	require.NoError(s.w, err)
+	for _, dir := range dirs {
+		st, err := pebblestore.OpenReadOnly(dir, pebblestore.Options{})
+		require.NoError(s.w, err)
+		s.rows(datacenter, replacedFiles, st)
+	}
+}
+
+func (s *search) rows(datacenter, place string, st pebblestore.Store) {
 	defer st.Close()
 	require.NoError(s.w, st.Scan([]byte{0}, []byte{0xff, 0xff}, func(k, v []byte) bool {
-		s.in(datacenter, "server/state", slices.Concat(k, v))
+		s.in(datacenter, place, slices.Concat(k, v))
 		return true
 	}))
 }

@@ -69,7 +69,7 @@ func (p *planter) restore() {
 	a.Put("/v1/kv/secrets/early", p.mark("an old value of a key that was excluded later"))
 	a.Put("/v1/kv/secrets/early", "rotated")
 	a.writeEntry(`{"Kind":"history","ExcludePrefixes":["secrets/"]}`)
-	a.run("snapshot", "restore", file)
+	p.arguments["index"] = undoCommand.FindStringSubmatch(a.run("snapshot", "restore", file))[1:]
 	a.Put("/v1/kv/secrets/db", p.mark("an old value of an excluded key, also after a restore"))
 	a.Put("/v1/kv/secrets/db", "rotated")
 }

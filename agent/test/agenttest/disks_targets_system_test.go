@@ -115,6 +115,7 @@ var notDamaged = map[string]string{
 	"snapshot-*.load":       "It is removed unread.",
 	"server/raft/*.spare":   "It is removed unread.",
 	"server/raft/TESTIMONY": "Damage makes it count as empty, which package wal tests for each byte.",
+	"server/replaced":       "Only an undo reads a copy, and then takes that of another server.",
 	"server.stand-in":       "It exists only between two renames.",
 	"server.reserve":        "Its files are empty, and each image lacks their space.",
 	"serf/servers":          "Servers that have formed their cluster together lack it.",

@@ -122,7 +122,7 @@ func (s *flagStage) reset(c flagCase) {
 		s.run("keyring", "-use="+routecalls.GossipKey)
 		s.run("keyring", "-remove="+spareKey)
 	}
-	s.Put("/v1/snapshot", s.snapshot)
+	s.Put("/v1/snapshot?revive-tokens", s.snapshot)
 	for _, line := range strings.FieldsFunc(c.before, func(r rune) bool { return r == ';' }) {
 		s.run(s.words(line)...)
 	}

@@ -20,9 +20,8 @@ func TestCommandsSayWhenTheySwitchTheHistory(t *testing.T) {
 		a.run("snapshot", "save", without)
 		require.Contains(w, a.writeEntry(`{"Kind":"history"}`), on)
 		a.run("snapshot", "save", with)
-		require.Equal(w, "Restored snapshot\n", a.run("snapshot", "restore", with))
-		require.Contains(w, a.run("snapshot", "restore", without), off)
-		require.Contains(w, a.run("snapshot", "restore", with), on)
+		require.NotContains(w, a.run("snapshot", "restore", with), "history")
+		require.Contains(w, a.run("snapshot", "restore", without), "it stays on")
 		require.Contains(w, a.writeEntry(`{"Kind":"history","Enabled":false}`), off)
 		a.writeEntry(`{"Kind":"history"}`)
 		for prefixes, warns := range map[string]bool{`["jobs/"]`: true, `[]`: true, `["vault/core/"]`: true,

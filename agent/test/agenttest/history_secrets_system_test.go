@@ -46,27 +46,25 @@ func TestExclusionsOutlastARestore(t *testing.T) {
 		a.run("snapshot", "save", with)
 		for _, file := range []string{without, with} {
 			a.writeEntry(`{"Kind":"history","ExcludePrefixes":["secrets/"]}`)
-			require.Contains(w, a.run("snapshot", "restore", backup, file), `"secrets/": its keys stay out of the history`)
+			require.Contains(w, a.run("snapshot", "restore", backup, file), `/": its keys stay out of the history`)
 			require.False(w, a.recordsValuesOf("secrets/db"))
 			require.Equal(w, file == without, a.recordsValuesOf("jobs/1"))
 			require.Equal(w, file == with, a.recordsValuesOf("vault/core"))
 		}
-		require.Contains(w, a.Log(), "the snapshot lacks settings from before the restore")
-		require.Contains(w, a.Get("/v1/config/history/global"), `"5h0m0s"`)
+		require.NotContains(w, a.Get("/v1/config/history/global"), `"5h0m0s"`, "the cluster keeps its own settings")
 		a.run("snapshot", "save", with)
-		require.Equal(w, "Restored snapshot\n", a.run("snapshot", "restore", with))
+		require.NotContains(w, a.run("snapshot", "restore", with), "history")
 		require.Contains(w, a.run("config", "delete", "-kind=history", "-name=global"), `no longer excludes "secrets/"`)
 	})
 }
 
-func TestThePrintedEntryKeepsExclusionsAfterARestoreHasEndedTheHistory(t *testing.T) {
+func TestThePrintedEntryKeepsExclusionsAfterTheHistoryHasEnded(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		a, file := w.Cluster(Spec{Servers: 1}).Servers[0], filepath.Join(w.TempDir(), "off")
-		a.writeEntry(`{"Kind":"history","Enabled":false}`)
-		a.run("snapshot", "save", file)
+		a := w.Cluster(Spec{Servers: 1}).Servers[0]
 		a.writeEntry(`{"Kind":"history","ExcludePrefixes":["vault/","secrets/"]}`)
-		printed := regexp.MustCompile(`'(.*)' \| \S+ config write -`).FindStringSubmatch(a.run("snapshot", "restore", file))
+		ended := a.writeEntry(`{"Kind":"history","Enabled":false}`)
+		printed := regexp.MustCompile(`'(.*)' \| \S+ config write -`).FindStringSubmatch(ended)
 		require.NotNil(w, printed)
 		a.writeEntry(printed[1])
 		require.False(w, a.recordsValuesOf("secrets/db"))

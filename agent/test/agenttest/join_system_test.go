@@ -49,7 +49,7 @@ func TestForceLeaveOfARestoredNode(t *testing.T) {
 		snapshot := old.Get("/v1/snapshot")
 		old.Crash()
 		client := named(w, "new", Spec{Servers: 1, Clients: 1}).Clients[0]
-		client.Put("/v1/snapshot", snapshot)
+		client.Put(client.overwriting(), snapshot)
 		out, code := client.CLI("force-leave", old.Name)
 		require.Equal(w, 1, code, out)
 		require.Contains(w, out, "the catalog has it as alive")

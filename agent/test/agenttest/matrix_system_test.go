@@ -137,6 +137,10 @@ func (d endpoint) fault(token string, r Response) string {
 		if strings.Count(r.Body, planted) > 1 || !strings.Contains(r.Body, `"Status":"unknown","Total":0`) {
 			return "it tells how the service is"
 		}
+	case strings.HasPrefix(d.path, "/v1/agent/dns/explain/") && served: // and this one
+		if !strings.Contains(r.Body, `"Instances":[]`) {
+			return "it tells an instance"
+		}
 	case served && strings.Contains(r.Body, planted):
 		return "it tells a name"
 	}

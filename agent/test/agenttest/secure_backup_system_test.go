@@ -144,8 +144,8 @@ func TestSecureRestoreKeepsCredentials(t *testing.T) {
 		f.serves(readmitted)
 
 		out := early.run("snapshot", "restore", backup)
-		require.Regexp(w, `"Agent of late" .*: it stays valid`, out)
-		require.Regexp(w, `"Agent of revoked" .*: it was deleted since the snapshot, and stays deleted`, out)
+		require.Regexp(w, `"Agent of late" .*: the cluster has issued it`, out)
+		require.Regexp(w, `"Agent of revoked" .*: it was deleted since the snapshot`, out)
 		require.NotContains(w, out, "early")
 		f.serves(late)
 		for _, a := range []*Agent{early, late, stopped, readmitted} {
@@ -220,7 +220,7 @@ func TestSecureRebuild(t *testing.T) {
 				if f.start(); !c.firstStart {
 					f.staysOut(running) // servers without the backup are another cluster
 					require.Contains(w, running.Log(), "restore a snapshot there")
-					require.Regexp(w, `"Operator of the cluster" .*: it stays valid`,
+					require.Regexp(w, `"Operator of the cluster" .*: the cluster has issued it`,
 						f.servers[0].run("snapshot", "restore", backup))
 				}
 				f.takesOver(old, running, stopped, late)

@@ -50,14 +50,14 @@ func TestSecureRestoreUndoesAForeignSnapshot(t *testing.T) {
 		f.revoke(revoked)
 		own := append(ownTokens(s, same, late, stopped), s.Token)
 
-		s.run("snapshot", "restore", wrong)
+		s.run("snapshot", "restore", s.overwriteFlag(), wrong)
 		s.requireTokens(http.StatusOK, own...)
 		s.run("snapshot", "restore", f.save()) // a scheduled backup does not make the foreign tokens the cluster's own
 		out := s.run("snapshot", "restore", backup)
 		s.requireTokens(http.StatusForbidden, append(foreign, ownTokens(revoked)...)...)
 		s.requireTokens(http.StatusOK, own...)
 		require.Regexp(w, `"Operator of the cluster" .*: it was not kept`, out)
-		require.NotRegexp(w, `"Operator of the cluster" .*: it stays valid`, out)
+		require.NotRegexp(w, `"Operator of the cluster" .*: the cluster has issued it`, out)
 		for _, a := range []*Agent{same, late, stopped.Start()} {
 			f.serves(a)
 		}
@@ -77,12 +77,12 @@ func TestSecureRestoresAfterARebuild(t *testing.T) {
 		own := append(ownTokens(s, same), s.Token, old.servers[0].Token)
 		restore := func(file string) string {
 			w.Helper()
-			out := s.run("snapshot", "restore", file)
+			out := s.run("snapshot", "restore", s.overwriteFlag(), file)
 			s.requireTokens(http.StatusOK, own...)
 			s.requireTokens(http.StatusForbidden, foreign...)
 			return out
 		}
-		s.run("snapshot", "restore", wrong)
+		s.run("snapshot", "restore", s.overwriteFlag(), wrong)
 		restore(backup)
 		f.serves(same)
 		own = append(own, ownTokens(f.client("newcomer"))...)
@@ -92,13 +92,12 @@ func TestSecureRestoresAfterARebuild(t *testing.T) {
 		require.Regexp(w, `"Agent of revoked" .*: it was deleted since`, restore(rebuilt))
 		s.requireTokens(http.StatusForbidden, ownTokens(revoked)...)
 		out := restore(backup)
-		require.Regexp(w, `"Agent of revoked" .*: delete it if you had revoked that agent`, out)
+		require.Regexp(w, `"Agent of revoked" .*: it was deleted since`, out)
 		require.NotContains(w, out, "Agent of same")
-		f.revoke(revoked)
 		s.requireTokens(http.StatusForbidden, ownTokens(revoked)...)
 
 		for _, undo := range []string{rebuilt, backup} {
-			s.run("snapshot", "restore", wrong)
+			s.run("snapshot", "restore", s.overwriteFlag(), wrong)
 			restore(undo)
 			f.serves(same)
 		}
@@ -113,7 +112,7 @@ func TestSecureRestoreOfAClusterWithoutACLs(t *testing.T) {
 		plain.Put("/v1/kv/data", "precious")
 		f := newSecureFleet(w, "new", 1).start()
 		s, client := f.servers[0], f.client("client")
-		s.Put("/v1/snapshot", plain.Get("/v1/snapshot"))
+		s.Put(s.overwriting(), plain.Get("/v1/snapshot"))
 		require.Equal(w, "precious", s.Get("/v1/kv/data?raw"))
 		require.Contains(w, s.as("anonymous", "PUT /v1/acl/bootstrap", "").Body, "no longer allowed")
 		f.serves(client)

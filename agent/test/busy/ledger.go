@@ -46,13 +46,15 @@ type ledger struct {
 	recent []write // since the last audit
 	// doubts are the writes that have failed once. Such a request may still be carried out later.
 	doubts  map[write]bool
+	revoked map[record]bool      // the tokens that were deleted once, which a restore may leave out
 	expires map[record]time.Time // the earliest end of a TTL
 	settled int                  // so many restores had ended before an audit, so they explain nothing any more
 	emptied bool                 // a restore may have brought a state from before the seed
 }
 
 func newLedger() ledger {
-	return ledger{states: []state{{}}, doubts: map[write]bool{}, expires: map[record]time.Time{}}
+	return ledger{states: []state{{}}, doubts: map[write]bool{}, revoked: map[record]bool{},
+		expires: map[record]time.Time{}}
 }
 
 func (l *ledger) present() state { return l.states[len(l.states)-1] }
@@ -62,6 +64,9 @@ func (l *ledger) doubt(w write) { l.doubts[w] = true }
 func (l *ledger) acknowledge(w write) {
 	l.Writes++
 	l.states, l.recent = append(l.states, l.present().after(w)), append(l.recent, w)
+	if w.table == tokenTable.name && w.value == absent {
+		l.revoked[w.record] = true
+	}
 	if _, known := l.expires[w.record]; !known && (w.table == expiringKeys || w.table == sessions) {
 		l.expires[w.record] = time.Now().Add(ttl - time.Hour) // the write was some time before its response
 	}
@@ -115,7 +120,9 @@ func (l *ledger) rewind(found state, restores int) error {
 	choices := l.survivors(restores - l.settled)
 	for i, earlier := range l.states {
 		for _, later := range choices {
-			if len(l.differences(earlier.after(later...), found)) > 0 {
+			want := earlier.after(later...)
+			maps.DeleteFunc(want, func(r record, _ string) bool { return l.revoked[r] && found[r] == absent })
+			if len(l.differences(want, found)) > 0 {
 				continue
 			}
 			l.Rewinds++

@@ -269,6 +269,8 @@ scrape_configs:
 		require.ErrorIs(t, os.WriteFile(filepath.Join(poor.Dir, "data", "other"), make([]byte, 300<<20), 0o600), syscall.ENOSPC)
 		f.await("others", "ConcordGrowthRefused")
 	}
+	c.Servers[0].Must("PUT", "/v1/snapshot/backups", `{"Interval": "1s"}`)
+	f.await("concord", "ConcordBackupOverdue")
 	changeLeaders(t, c)
 	f.await("concord", "ConcordLeaderChanges")
 	lengthen(c)

@@ -67,7 +67,7 @@ func TestSnapshotsOfConsul(t *testing.T) {
 	consul("snapshot", "save", there)
 	out, code := p.Run("snapshot", "restore", there)
 	require.Equal(t, 0, code, out)
-	require.Regexp(t, "^Restored snapshot\nWarning: This has turned the history off", out)
+	require.Regexp(t, "(?s)^Restored snapshot\n.*Warning: This has turned the history off", out)
 	require.Equal(t, "from Consul", string(p.Must("GET", "/v1/kv/app/a?raw", nil)))
 	p.WaitFor(t, "web", "/v1/catalog/service/web", 1)
 

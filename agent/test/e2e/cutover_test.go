@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"io"
@@ -131,8 +132,8 @@ func (s *site) carryOut(step string, p *testcluster.Agent, input io.Reader) erro
 	return nil
 }
 
-func (s *site) cutover() (string, int) {
-	args := []string{"migrate", "cutover", "-dir=" + s.dir, "-timeout=40s", "-token=" + rollbackRoot}
+func (s *site) cutover(flags ...string) (string, int) {
+	args := append([]string{"migrate", "cutover", "-dir=" + s.dir, "-timeout=40s", "-token=" + rollbackRoot}, flags...)
 	for _, step := range []string{"stop-consul", "start-consul", "copy-snapshot", "mask-consul", "start-concord"} {
 		args = append(args, fmt.Sprintf("-%s=curl -fsS --data-binary @- %s/%[1]s/HOST", step, s.hooks.URL))
 	}
@@ -291,13 +292,32 @@ func TestCutover(t *testing.T) {
 	}
 }
 
-func TestCutoverRefusesASingleServer(t *testing.T) {
+func TestCutoverOfASingleServerNeedsSilence(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	out, code := s.cutover()
 	require.NotZero(t, code)
-	require.Regexp(t, "(?s)add a temporary second server.*No server was stopped", out)
+	require.Contains(t, out, "(single-voter)")
+	var writers sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	for range 4 {
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				s.servers[0].Try("PUT", "/v1/kv/busy", rand.Text())
+			}
+		})
+	}
+	out, code = s.cutover("-accept=single-voter")
+	stop()
+	writers.Wait()
+	require.NotZero(t, code)
+	require.Contains(t, out, "still gets writes")
 	require.Empty(t, s.calls)
+	s.client.Kill() // it writes its coordinate
+	s.write(s.servers[0])
+	out, code = s.cutover("-accept=single-voter")
+	require.Zero(t, code, out)
+	s.servers[0].Must("GET", "/v1/kv/load/elected", nil)
 }
 
 func (s *site) requireThatARollbackIsNoticed() {

@@ -162,7 +162,7 @@ func TestSnapshotsUnderLoad(t *testing.T) {
 
 	writers = startKeyWriters(t, leader, 500)
 	for i := range restores {
-		require.Equal(t, "Restored snapshot\n", mustRun(t, leader, "snapshot", "restore", files[i]))
+		require.Regexp(t, "^Restored snapshot\nThe servers keep the replaced state", mustRun(t, leader, "snapshot", "restore", files[i]))
 	}
 	leader.Must("DELETE", "/v1/acl/token/"+revoked.AccessorID, nil)
 	leader.Must("PUT", "/v1/config", map[string]any{"Kind": "history", "ExcludePrefixes": []string{"secrets/"}})

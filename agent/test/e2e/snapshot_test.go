@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -99,7 +100,9 @@ func restoreAnew(t *testing.T, file string) {
 		_, header, out, err := p.Try("GET", fmt.Sprint("/v1/kv/marker?raw&wait=25s&index=", before), nil)
 		woken <- result{header, string(out), err}
 	}()
-	out, code := p.Run("snapshot", "restore", file)
+	refusal, code := p.Run("snapshot", "restore", file)
+	require.Equal(t, 1, code, refusal)
+	out, code := p.Run("snapshot", "restore", regexp.MustCompile(`-overwrite=\w+`).FindString(refusal), file)
 	require.Equal(t, 0, code, out)
 	require.Contains(t, out, "Restored snapshot")
 	p.WaitFor(t, "what belongs to the gateway, which the leader finds out", "/v1/config/bound-api-gateway", 1)

@@ -21,6 +21,7 @@ import (
 type leader struct {
 	Server
 	raft raftStats
+	sole bool // it is the only voter, so the operator has promised to stop all writers
 }
 
 // fence takes Consul's quorum away, and returns the server that has applied every acknowledged write.
@@ -28,10 +29,6 @@ func (c *cutover) fence(ctx context.Context) (*leader, error) {
 	first, voters, err := c.meet(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if len(voters) == 1 {
-		return nil, errors.New("Consul has one voter, which would accept writes after its last snapshot: add a " +
-			"temporary second server, and name both")
 	}
 	c.Marker = markerPrefix + uuid.NewString()
 	followers := without(voters, first.Server)
@@ -46,9 +43,13 @@ func (c *cutover) fence(ctx context.Context) (*leader, error) {
 	if last.raft.Configuration != first.raft.Configuration {
 		return nil, errConfiguration
 	}
-	c.Fenced = time.Now()
+	c.Fenced, last.sole = time.Now(), len(voters) == 1
 	if err := c.stop(ctx, without(c.among(c.Stopped, false), last.Server)...); err != nil {
 		return last, err
+	}
+	if last.sole {
+		c.Say("%s is the only voter, and accepts writes until it stops: such writes would be lost", c.node(last.Server))
+		return last, nil
 	}
 	c.Say("Writes fail from now on. Waiting for %s to step down", c.node(last.Server))
 	return last, c.await(ctx, c.node(last.Server)+" is not fenced", func() error { return last.checkFenced(ctx) })
@@ -131,10 +132,23 @@ func (l *leader) checkFenced(ctx context.Context) error {
 			l.raft.LastLogTerm, now.LastLogTerm)}
 	case now.Configuration != l.raft.Configuration:
 		return final{errConfiguration}
-	case now.State == "Leader":
+	case now.State == "Leader" && !l.sole:
 		return errors.New("it still leads, so a follower is still running")
 	}
 	return nil
+}
+
+// checkIdle fails if a sole voter has applied anything besides the marker.
+func (l *leader) checkIdle(ctx context.Context) error {
+	if !l.sole {
+		return nil
+	}
+	self, err := describe(ctx, l.Server)
+	if err == nil && self.Stats.Raft.AppliedIndex > l.raft.AppliedIndex+1 {
+		return errors.New("the only voter still gets writes, which would be lost: stop all writers, or add a temporary " +
+			"second server")
+	}
+	return err
 }
 
 // stop also waits until the servers no longer respond, because a command may succeed without stopping anything.
@@ -184,6 +198,9 @@ func (c *cutover) saveSnapshot(ctx context.Context, l *leader) error {
 	}
 	if err := errors.Join(l.checkFenced(ctx), c.checkNoConsul(ctx, without(c.Servers, l.Server))); err != nil {
 		return fmt.Errorf("%s is no longer fenced: %w", c.node(l.Server), err)
+	}
+	if err := l.checkIdle(ctx); err != nil {
+		return err
 	}
 	if err := errors.Join(f.Sync(), f.Close(), os.Rename(f.Name(), c.snapshotPath())); err != nil {
 		return err
