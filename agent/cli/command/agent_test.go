@@ -70,7 +70,7 @@ func TestWithAnAgent(t *testing.T) {
 		{"snapshot inspect %s/snap", 0, "KVS", ""},
 		{"snapshot inspect -kvdetails %s/snap", 0, "Key Name", ""},
 		{"kv put a 2", 0, "Success!", ""},
-		{"snapshot restore %s/snap", 0, "Restored snapshot", ""},
+		{"snapshot restore %s/snap", 0, "!snapshot undo", ""},
 		{"kv get a", 0, "1\n", ""},
 		{"snapshot restore %s/none", 1, "!Error opening snapshot file", ""},
 		{"snapshot inspect %s", 1, "!", ""},

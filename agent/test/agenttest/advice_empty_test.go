@@ -22,7 +22,7 @@ var emptyRemedies = []remedy{
 		}},
 		{"restore", onlyOpen, func(o *operator) {
 			far, backup := o.emptyPrimary()
-			o.restore(backup)
+			o.restore(o.servers[0].overwriteFlag(), backup) // the new primary has an intention of its own
 			o.requireFollower(far, false)
 		}},
 		{"rebuild by the guide", onlyOpen, func(o *operator) {

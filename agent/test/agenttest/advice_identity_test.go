@@ -324,10 +324,10 @@ func (s *site) rebuild() {
 	s.logIn()
 }
 
-func (s *site) restore(backup string) {
+func (s *site) restore(args ...string) {
 	s.servers[0].awaitLeader()
 	s.await("the restore", func() bool {
-		_, code := s.servers[0].CLI("snapshot", "restore", backup)
+		_, code := s.servers[0].CLI(append([]string{"snapshot", "restore"}, args...)...)
 		return code == 0
 	})
 }
