@@ -35,6 +35,10 @@ var answers = []answer{
 	{"/v1/history?name=none", nil},
 	{"/v1/history/status", nil},
 	{"/v1/operator/clients", nil},
+	{"/v1/agent/dns/explain/web", nil},
+	{"/v1/agent/dns/explain/none", nil},
+	{"/v1/snapshot/backups", nil},
+	{"/v1/snapshot/copies", nil},
 
 	{"/v1/catalog/datacenters", []string{}},
 	{"/v1/catalog/nodes", []*api.Node{}},

@@ -784,6 +784,27 @@
   concord: counts instances, and sets the TC bit if the records of one do not fit
   reason: a client cannot use CNAMEs without an address
 
+- id: foreign-snapshot
+  section: Clusters
+  subject: the restore of another cluster's snapshot over data
+  consul: succeeds
+  concord: 409, unless [the caller names the cluster](guides/backup.md#the-snapshot-of-another-cluster)
+  reason: a wrong address would wipe the cluster
+
+- id: restore-tokens
+  section: Clusters
+  subject: tokens after a restore
+  consul: are the snapshot's
+  concord: '[deleted ones stay deleted](guides/backup.md#tokens-after-a-restore), and the caller''s stays valid'
+  reason: a restore must neither grant access nor lock the operator out
+
+- id: restore-copy
+  section: Clusters
+  subject: the state that a restore replaces
+  consul: is lost
+  concord: is kept for 7 days, and `snapshot restore` prints [how to go back](guides/backup.md#undo-a-restore) to the standard error
+  reason: a wrong restore must not be final
+
 - id: three-voters
   section: Clusters
   subject: a dead server among three voters, with a `min_quorum` of 0
