@@ -187,7 +187,7 @@ func (b *backup) files() (names []string, err error) {
 func (b *backup) untilDue() time.Duration {
 	names, _ := b.files() // the save reports a folder that is unreadable
 	for _, name := range slices.Backward(names) {
-		nanos, _ := strconv.ParseInt(strings.Trim(name, "consul-.snap"), 10, 64)
+		nanos, _ := strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(name, "consul-"), ".snap"), 10, 64)
 		if age := time.Since(time.Unix(0, nanos)); age >= 0 {
 			if age < b.interval {
 				b.log.Info("The newest snapshot is recent", "file", name, "next_in", (b.interval - age).Round(time.Second))
