@@ -162,7 +162,7 @@ func (j *judgement) owns(v rowVersion) bool {
 	switch v.key[0] {
 	case tableKV, tableKeyTTLs:
 		return j.by.writes(acl.Key, v.key[1:])
-	case tableTokens, tableTokenUses, tablePolicies, tableRoles, tableAuthMethods, tableBindingRules:
+	case tableTokens, tableTokenUses, tablePolicies, tableRoles, tableAuthMethods, tableBindingRules, tableLasting:
 		return j.by.writes(acl.ACL, "")
 	case tableConfig, tableRoots, tableLockDelays:
 		return j.by.writes(acl.Operator, "")

@@ -73,8 +73,17 @@ func restoring(seed uint64) Options {
 	return o
 }
 
-// save takes an archive from any server, as `snapshot save -stale` does.
-func (n *nemesis) save(r *prng.Rand) string { return n.w.saveAt(n.anyServer(r)) }
+// save takes an archive from any server and records that backup, as `snapshot save -stale` does.
+func (n *nemesis) save(r *prng.Rand) string {
+	h := n.anyServer(r)
+	saved := n.w.saveAt(h)
+	if saved != "" {
+		req := command(&catalog.NoteBackup{Index: n.w.past.archives[len(n.w.past.archives)-1].Index, Agent: h.name})
+		req.Trusted = true
+		h.request(req, func(*wire.Response) {})
+	}
+	return saved
+}
 
 func (w *World) saveAt(h *Host) string {
 	if h.state != hostUp || h.disk.machine.Index() == 0 {

@@ -8,13 +8,18 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"time"
 
 	"concord/catalog"
+	"concord/catalog/internal/some"
 	"concord/internal/prng"
 )
 
 // Generator draws for one state.
 type Generator struct {
+	// Format leaves out the commands that servers refuse at that level; 0: none.
+	Format uint8
+
 	intn func(n int) int
 	read func(catalog.Query) catalog.Answer
 
@@ -29,6 +34,8 @@ func New(intn func(n int) int, read func(catalog.Query) catalog.Answer) *Generat
 // Command draws a command of any kind for an index.
 func (g *Generator) Command(index uint64) catalog.Command {
 	switch n := g.intn(28); {
+	case n == 0 && (g.Format == 0 || g.Format >= catalog.SinceLedger) && g.oneIn(2):
+		return &catalog.NoteBackup{Time: some.Time, Index: pick(g, 0, index-1), Interval: pick(g, 0, time.Hour)}
 	case n < 7:
 		return g.Core(index)
 	case n < 11:

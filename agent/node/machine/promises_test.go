@@ -85,7 +85,7 @@ func (r *randomRun) apply(data []byte) machine.Outcome {
 
 // finish does what `upgrade finish` does.
 func (r *randomRun) finish(format uint8) {
-	r.format = format
+	r.format, r.g.Format = format, format
 	r.apply(wire.AppendLevels(nil, &wire.Levels{Allowed: format, Final: true}))
 }
 
@@ -145,7 +145,10 @@ func (r *randomRun) until(missing func() []string) {
 }
 
 func (r *randomRun) missingKinds() []string {
-	return append(catalogtest.Missing(catalog.Commands(), r.changed), catalogtest.Missing(r.queries, r.changed)...)
+	missing := append(catalogtest.Missing(catalog.Commands(), r.changed), catalogtest.Missing(r.queries, r.changed)...)
+	return slices.DeleteFunc(missing, func(kind string) bool {
+		return r.format < catalog.SinceLedger && (kind == "NoteBackup" || kind == "BackupsQuery")
+	})
 }
 
 func (r *randomRun) missingEntries() (names []string) {

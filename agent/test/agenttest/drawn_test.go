@@ -18,7 +18,6 @@ import (
 var notDrawn = map[string]string{
 	"POST /v1/stream":               "It only runs the handlers of GET routes, and its response never ends.",
 	"PUT /v1/snapshot/undo/{index}": "It restores as PUT /v1/snapshot does. restore_undo_test.go kills a server at each step.",
-	"*catalog.NoteBackup":           "Its row is in no archive, which the generator's users compare. TestOutcomesOfRequests has its route.",
 
 	// TestProceduresWhoseResponsesAreLost in node also has those of these that an agent forwards.
 	"*wire.BootstrapPromise": "No route calls it. Servers do while they form a cluster, also under the simulator's faults.",
