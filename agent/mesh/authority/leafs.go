@@ -207,8 +207,6 @@ func (l *Leafs) Renew(service string) {
 
 // renew gets a certificate for a new key.
 func (l *Leafs) renew(ctx context.Context, token, service string, root *catalog.Root) (*held, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), signTimeout) // others may wait for it, too
-	defer cancel()
 	kind := keyBelow(root)
 	if kind.Type == ca.EC {
 		kind.Bits = 256 // Envoys accept no other elliptic curve from each other, whatever the root has
@@ -217,6 +215,9 @@ func (l *Leafs) renew(ctx context.Context, token, service string, root *catalog.
 	if err != nil {
 		return nil, err
 	}
+	// The timeout starts here, because a busy host can take longer than that to make an RSA key.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), signTimeout) // others may wait for it, too
+	defer cancel()
 	resp := l.sign.Do(ctx, &wire.Request{Token: token, Procedure: &wire.SignLeaf{Signing: &wire.Signing{
 		Request: string(own.Cert), Subject: service}}})
 	if resp.Code != wire.OK {
