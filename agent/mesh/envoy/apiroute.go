@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"concord/agent/mesh/decide"
+	"concord/catalog/entry"
 )
 
 // apiHost routes the requests for a host.
@@ -92,7 +93,9 @@ func independent(r *route.Route) {
 func (b *builder) divided(r *decide.APIRule, parts []*decide.APIPart, total float64) *route.Route {
 	const whole = 10000 // hundredths of a percent. What rounding leaves over goes to the first service.
 	clusters, rest := &route.WeightedCluster{}, uint32(whole)
+	var resolvers []*entry.ChainResolver
 	for _, p := range parts {
+		resolvers = append(resolvers, p.Chain.Nodes[p.Chain.StartNode].Resolver)
 		part := uint32(p.Weight / total * whole)
 		rest -= part
 		w := &route.WeightedCluster_ClusterWeight{Weight: wrapperspb.UInt32(part),
@@ -104,7 +107,7 @@ func (b *builder) divided(r *decide.APIRule, parts []*decide.APIPart, total floa
 	clusters.Clusters[0].Weight.Value += rest
 	out, d := &route.Route{Match: requestMatch(r.Form())}, r.Treated(nil, nil)
 	a := &route.RouteAction{ClusterSpecifier: &route.RouteAction_WeightedClusters{WeightedClusters: clusters}}
-	as(d, a)
+	b.as(d, a, resolvers...)
 	out.Action = &route.Route_Route{Route: a}
 	out.RequestHeadersToAdd, out.RequestHeadersToRemove = changes(d.RequestHeaders)
 	out.ResponseHeadersToAdd, out.ResponseHeadersToRemove = changes(d.ResponseHeaders)

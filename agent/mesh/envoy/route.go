@@ -8,6 +8,7 @@ import (
 	"time"
 
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	priorities "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/priority/previous_priorities/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -82,7 +83,7 @@ func (b *builder) toNode(c *entry.Chain, key string, d *entry.RouteDestination, 
 	if n != nil {
 		a.HashPolicy = hashes(n.LoadBalancer)
 	}
-	as(d, a, resolvers...)
+	b.as(d, a, resolvers...)
 	if d != nil {
 		out.RequestHeadersToAdd, out.RequestHeadersToRemove = changes(d.RequestHeaders)
 		out.ResponseHeadersToAdd, out.ResponseHeadersToRemove = changes(d.ResponseHeaders)
@@ -101,7 +102,8 @@ func within(a *route.RouteAction, t decide.Timeouts) {
 }
 
 // as treats requests as the destination of a route says, which may be nil, and else as the resolvers behind it say.
-func as(d *entry.RouteDestination, a *route.RouteAction, to ...*entry.ChainResolver) {
+// A retry goes to the next target of a failover.
+func (b *builder) as(d *entry.RouteDestination, a *route.RouteAction, to ...*entry.ChainResolver) {
 	if within(a, decide.RouteTimeouts(d, to...)); d == nil {
 		return
 	}
@@ -119,6 +121,11 @@ func as(d *entry.RouteDestination, a *route.RouteAction, to ...*entry.ChainResol
 	a.RetryPolicy = &route.RetryPolicy{RetryOn: strings.Join(on, ","), RetriableStatusCodes: d.RetryOnStatusCodes}
 	if d.NumRetries > 0 {
 		a.RetryPolicy.NumRetries = wrapperspb.UInt32(d.NumRetries)
+	}
+	if slices.ContainsFunc(to, func(r *entry.ChainResolver) bool { return r.Failover != nil }) {
+		a.RetryPolicy.RetryPriority = &route.RetryPolicy_RetryPriority{Name: "envoy.retry_priorities.previous_priorities",
+			ConfigType: &route.RetryPolicy_RetryPriority_TypedConfig{
+				TypedConfig: b.pack(&priorities.PreviousPrioritiesConfig{UpdateFrequency: 1})}}
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 func TestNegativeTimeoutsAreOff(t *testing.T) {
 	t.Parallel()
 	a := &route.RouteAction{}
-	as(&entry.RouteDestination{RequestTimeout: -1e9, IdleTimeout: -1}, a, &entry.ChainResolver{RequestTimeout: time.Hour})
+	new(builder).as(&entry.RouteDestination{RequestTimeout: -1e9, IdleTimeout: -1}, a, &entry.ChainResolver{RequestTimeout: time.Hour})
 	require.NotNil(t, a.Timeout)
 	require.NotNil(t, a.IdleTimeout)
 	require.Zero(t, a.Timeout.AsDuration())
@@ -37,4 +37,13 @@ func TestTerminatingGatewayTakesTheResolversTimeout(t *testing.T) {
 		to := r.(*route.RouteConfiguration).VirtualHosts[0].Routes[0].GetRoute()
 		require.Equal(t, time.Minute, to.Timeout.AsDuration(), name)
 	}
+}
+
+func TestRetriesLeaveOutTheTargetsThatWereTried(t *testing.T) {
+	t.Parallel()
+	retries, a := &entry.RouteDestination{NumRetries: 2}, &route.RouteAction{}
+	new(builder).as(retries, a, &entry.ChainResolver{})
+	require.Nil(t, a.RetryPolicy.RetryPriority)
+	new(builder).as(retries, a, &entry.ChainResolver{}, &entry.ChainResolver{Failover: &entry.ChainFailover{}})
+	require.Equal(t, "envoy.retry_priorities.previous_priorities", a.RetryPolicy.RetryPriority.GetName())
 }

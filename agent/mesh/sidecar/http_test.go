@@ -218,3 +218,23 @@ func TestExposedPaths(t *testing.T) {
 	_, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 	require.Error(t, err)
 }
+
+func TestARetryFailsOver(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, domain)
+	instance := func(name string, status int) *state.Proxy {
+		s := w.sidecar(name, server(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }), "http")
+		w.run(s)
+		return s
+	}
+	web := w.sidecar("web", echo(t), "http")
+	at := routed(w, web, entries{
+		{"service-router", "api"}: &entry.ServiceRouter{Routes: []entry.Route{
+			{Destination: &entry.RouteDestination{NumRetries: 1, RetryOnStatusCodes: []uint32{409}}}}},
+		{"service-resolver", "api"}: &entry.ServiceResolver{Failover: map[string]entry.Failover{"*": {Service: "spare"}}},
+	}, "api", map[string]*state.Proxy{"spare": instance("spare", http.StatusOK)})
+	web.Upstreams[0].Endpoints["api.default.default.dc1"] = endpoints(instance("api", 409), instance("api", 409))
+	w.run(web)
+	code, _, _ := get(t, "http://"+at)
+	require.Equal(t, http.StatusOK, code)
+}

@@ -151,6 +151,7 @@ func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
 			res.Body.Close()
 		}
 		last = cmp.Or(err, errRefused)
+		f.failOver(t)
 		if !retry.pause(r.Context()) {
 			return nil, context.Cause(r.Context())
 		}

@@ -153,6 +153,11 @@ func (c *candidates) next() (*target, *balance.Member) {
 	}
 }
 
+// failOver puts a target behind all others.
+func (c *candidates) failOver(from *target) {
+	c.targets = append(slices.DeleteFunc(c.targets, func(t *target) bool { return t == from }), from)
+}
+
 // order lists the targets of a resolver, in the order in which they are tried.
 func (w *ways) order(r *entry.ChainResolver) (list []*target) {
 	for _, id := range r.Order() {
