@@ -45,7 +45,7 @@ func configRow(k, value []byte) (row, error) {
 	case bytes.Equal(k, foundingKey):
 		return archivedRow[Founding](k, value)
 	case bytes.Equal(k, virtualRangesKey):
-		return localRow[storedRanges](k, value) // the leader says them again
+		return localRow[AddressPlan](k, value) // only an archive with virtual addresses has it
 	case bytes.Equal(k, aclStartKey):
 		return localRow[aclStart](k, value) // the tokens of an archive say it again
 	}

@@ -109,6 +109,9 @@ const SinceBorders = 62
 // SinceLedger is known to the servers that record backups and restores (tableLasting).
 const SinceLedger = SinceBorders
 
+// sinceDistances is known to the servers that keep the distance of a virtual address from the start of its range.
+const sinceDistances = SinceBorders
+
 // sinceEndedKeys is known to the servers whose revert of a prefix skips the keys that ended with their sessions.
 const sinceEndedKeys = SinceOwners
 

@@ -85,7 +85,7 @@ func (q *ChainQuery) run(r *reader) Answer {
 	chain.AutoVirtualIPs, chain.ManualVirtualIPs = r.virtualAddresses(q.Service)
 	chain.PortVirtualIPs = r.portAddresses(q.Service)
 	if len(chain.AutoVirtualIPs) > 0 {
-		chain.VirtualRangeIPv6 = r.virtualRanges().IPv6
+		r.addressPlan().addTwins(chain)
 	}
 	text, err := json.Marshal(chain)
 	if err != nil {

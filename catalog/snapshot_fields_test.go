@@ -20,7 +20,7 @@ import (
 var portables = []Portable{new(Node), new(Instance), new(HealthCheck), new(DirEntry), new(KeyTTL), new(Session),
 	new(Coordinate), new(AutopilotConfig), new(PreparedQuery), new(Token), new(Policy), new(Role), new(AuthMethod),
 	new(BindingRule), new(Authority), new(AuthorityConfig), new(Root), new(ConfigEntry), new(Founding), new(Peering),
-	new(VirtualAddresses), new(MeshGatewayName)}
+	new(VirtualAddresses), new(MeshGatewayName), new(AddressPlan)}
 
 const (
 	archivedFile  = "testdata/archived.txt"

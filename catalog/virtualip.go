@@ -77,6 +77,19 @@ func OwnAddresses(all map[string]ServiceAddress) map[string]ServiceAddress {
 	return all
 }
 
+// VirtualTags are the virtual addresses with which the servers have tagged an instance, by their services.
+func (s *NodeService) VirtualTags() map[string]string {
+	all := map[string]string{}
+	for tag, at := range s.TaggedAddresses {
+		if name, ok := strings.CutPrefix(tag, behindGateway); ok && s.Kind == KindTerminatingGateway {
+			all[name] = at.Address
+		} else if tag == VirtualAddress && s.destination() != "" {
+			all[s.destination()] = at.Address
+		}
+	}
+	return all
+}
+
 // withVirtualAddress tags an instance in the mesh with the virtual address of its service, and a terminating gateway
 // with those of the services behind it.
 func (a *applier) withVirtualAddress(s *NodeService) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"concord/catalog/acl"
+	"concord/catalog/entry"
 	"concord/internal/field"
 )
 
@@ -21,17 +22,6 @@ func (v *VirtualRanges) Fields(c *field.Coder) {
 	c.String(&v.IPv6)
 }
 
-// storedRanges is their record.
-type storedRanges struct {
-	VirtualRanges
-	RaftIndex
-}
-
-func (s *storedRanges) Fields(c *field.Coder) {
-	s.VirtualRanges.Fields(c)
-	s.indexes(c)
-}
-
 var (
 	virtualRangesKey = key(tableConfig, "virtual-ranges")
 	usualRange       = netip.MustParsePrefix("240.0.0.0/4")
@@ -41,7 +31,7 @@ var (
 
 // Validate tells what is wrong with the ranges, by the keys of an agent's configuration.
 func (v *VirtualRanges) Validate() error {
-	return errors.Join(checkRange("v4", v.IPv4, 32, 30, "240.10.0.0/16"), checkRange("v6", v.IPv6, 128, 96, "fd12::/96"))
+	return errors.Join(checkRange("v4", v.IPv4, 32, 30, "240.10.0.0/16"), checkRange("v6", v.IPv6, 128, 126, "fd12::/96"))
 }
 
 func checkRange(family, text string, size, maxBits int, example string) error {
@@ -62,24 +52,9 @@ func checkRange(family, text string, size, maxBits int, example string) error {
 	return nil
 }
 
-func (r *reader) virtualRanges() VirtualRanges {
-	if v := find[storedRanges](r, virtualRangesKey); v != nil {
-		return v.VirtualRanges
-	}
-	return VirtualRanges{}
-}
-
-// virtualRange is the one for IPv4.
-func (r *reader) virtualRange() netip.Prefix {
-	if p, err := netip.ParsePrefix(r.virtualRanges().IPv4); err == nil && p.Addr().Is4() {
-		return p
-	}
-	return usualRange
-}
-
 // freeNumber is the least address of the range that no service has. If the range is full, it is one of the usual range.
 func (a *applier) freeNumber() []byte {
-	within := a.virtualRange()
+	within := a.addressPlan().RangeIPv4()
 	free := a.freeAfter(within.Addr())
 	if !within.Contains(free) {
 		free = a.freeAfter(usualRange.Addr())
@@ -105,10 +80,14 @@ func (a *applier) freeAfter(ip netip.Addr) netip.Addr {
 	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, free)))
 }
 
-// SetVirtualRanges replaces the ranges. Services whose address is outside the new one get another, while there is room.
+// SetVirtualRanges replaces the ranges. Services whose address is outside the new one get another, while there is room:
+// if possible, the one that ends with the same bits.
 type SetVirtualRanges struct{ Ranges VirtualRanges }
 
-func (m *SetVirtualRanges) Fields(c *field.Coder) { c.Record(&m.Ranges) }
+func (m *SetVirtualRanges) Fields(c *field.Coder) {
+	c.Record(&m.Ranges)
+	needsSince(c, sinceDistances, m.Ranges.smallIPv6())
+}
 
 func (m *SetVirtualRanges) validate() error { return m.Ranges.Validate() }
 func (*SetVirtualRanges) prepare() error    { return nil }
@@ -120,32 +99,55 @@ func (*SetVirtualRanges) permit(_ *applier, by *Rights) error {
 }
 
 func (m *SetVirtualRanges) apply(a *applier) Result {
-	if a.virtualRanges() == m.Ranges {
+	was := a.addressPlan()
+	if was.VirtualRanges == m.Ranges {
 		return Result{OK: true}
 	}
-	a.setRecord(virtualRangesKey, &storedRanges{m.Ranges, a.now()})
+	plan := was.with(m.Ranges)
+	plan.RaftIndex = a.now()
+	a.setRecord(virtualRangesKey, plan)
 	a.touch(Topic{Kind: TopicAutopilot})
-	within := a.virtualRange()
-	last := within.Addr()
-	for _, service := range a.addressed() {
+	within, all := plan.RangeIPv4(), a.addressed()
+	for _, service := range all {
 		name, _, _ := cut(service) // a port may follow
 		a.touch(topicMesh(unesc(name)))
-		all, _ := a.get(key(tableVirtual, service))
-		if all = slices.Clone(all); within.Contains(netip.AddrFrom4([4]byte(all))) {
-			continue
-		}
+	}
+	if a.format >= sinceDistances {
+		a.moveInto(within, all, func(ip netip.Addr) netip.Addr {
+			return entry.Shifted(within.Addr(), entry.NumberOf(ip)%(1<<(32-within.Bits())))
+		})
+	}
+	last := within.Addr()
+	a.moveInto(within, all, func(netip.Addr) netip.Addr {
 		free := a.freeAfter(last)
-		if !within.Contains(free) {
+		if within.Contains(free) {
+			last = free
+		}
+		return free
+	})
+	a.tagAgain()
+	return Result{OK: true}
+}
+
+// moveInto gives each service outside a range the address that choose returns for its present one, if that is a free
+// one of the range.
+func (a *applier) moveInto(within netip.Prefix, services []string, choose func(netip.Addr) netip.Addr) {
+	for _, service := range services {
+		all, _ := a.get(key(tableVirtual, service))
+		all = slices.Clone(all)
+		from := netip.AddrFrom4([4]byte(all))
+		if within.Contains(from) {
 			continue
 		}
-		last = free
+		to := choose(from)
+		if !within.Contains(to) || to == within.Addr() || a.exists(key(tableVirtualNumbers, string(to.AsSlice()))) {
+			continue
+		}
 		a.delete(key(tableVirtualNumbers, string(all[:4])))
-		copy(all, free.AsSlice())
+		copy(all, to.AsSlice())
 		a.set(key(tableVirtual, service), all)
 		a.set(key(tableVirtualNumbers, string(all[:4])), []byte(service))
 	}
-	a.tagAgain()
-	return Result{OK: true}
 }
 
 // addressed are all that have virtual addresses, as keys name them.
@@ -192,6 +194,6 @@ func (*VirtualRangesQuery) redact(s *redactor, v any) any {
 }
 
 func (q *VirtualRangesQuery) run(r *reader) Answer {
-	v := r.virtualRanges()
+	v := r.addressPlan()
 	return r.answer(q, []string{v.IPv4, v.IPv6})
 }

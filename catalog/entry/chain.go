@@ -24,6 +24,10 @@ type Chain struct {
 	PortVirtualIPs   map[string]string       `json:",omitempty"` // those of its named ports, by name
 	// VirtualRangeIPv6 has the twins of the addresses that the servers have chosen. Empty: the usual range has.
 	VirtualRangeIPv6 string `json:",omitempty"`
+	// VirtualOriginIPv6 is what an address is added to, for its twin. Empty: the start of the range is.
+	VirtualOriginIPv6 string `json:",omitempty"`
+	// VirtualInIPv6 tells that the cluster came from a Consul that gave out only the twins.
+	VirtualInIPv6 bool `json:",omitempty"`
 }
 
 // ChainNode is a router, a splitter or a resolver.

@@ -48,6 +48,7 @@ type load struct {
 	// addressed tells that the archive has virtual addresses. If it has none, services keep the former ones.
 	addressed bool
 	former    []*catalog.VirtualAddresses
+	numbering numbering
 }
 
 // newLoad keeps its records in files without names, because they have secrets that must not outlive the process.
@@ -104,6 +105,15 @@ func (l *load) add(t taken) error {
 		l.miss(r.Type, r.title(), err)
 		return nil
 	}
+	if r.Type == kindVirtualIP && len(all) > 0 {
+		l.numbering.postpone(t)
+		return nil
+	}
+	if start, shown := l.numbering.startBy(t); shown {
+		if err := l.addAddresses(start); err != nil {
+			return err
+		}
+	}
 	misses := l.misses
 	for _, p := range all {
 		l.newest = max(l.newest, catalog.Newest(p))
@@ -158,7 +168,8 @@ func (l *load) finish(index uint64) error {
 	if l.newest > index {
 		return fmt.Errorf("%w: a record has index %d, above the snapshot's index %d", ErrCorrupt, l.newest, index)
 	}
-	if err := errors.Join(l.addPolicies(), l.addIntentions(), l.addAuthority(), l.markAgents(), l.dropOrphans()); err != nil {
+	if err := errors.Join(l.addAddresses(l.numbering.plan.RangeIPv4().Addr()), l.addPolicies(), l.addIntentions(),
+		l.addAuthority(), l.markAgents(), l.dropOrphans()); err != nil {
 		return err
 	}
 	if err := errors.Join(catalog.KeepAddresses(l.batch, l.former), catalog.Settle(l.batch)); err != nil {

@@ -27,6 +27,9 @@ type translator struct {
 
 // row takes a row. Some rows follow from others, and have no record.
 func (t *translator) row(k, value []byte) error {
+	if plan, _ := catalog.ExportPlan(k, value); plan != nil { // Export reports a damaged one
+		t.virtual.plan = *plan
+	}
 	from, err := catalog.Export(k, value)
 	if t.markers.note(k, from); from == nil || err != nil {
 		return err

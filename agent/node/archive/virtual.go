@@ -14,8 +14,8 @@ import (
 
 // Consul has a record for the virtual address of each service. Only transparent proxies use such addresses. Consul
 // before 1.11 has none, and ends if it finds an unknown record. So the records are only there if a proxy is
-// transparent, if an operator chose an address, or if a config entry needs a later Consul anyway. Earlier releases of
-// Concord wrote none. After a restore of such an archive, services keep the addresses that they have in the cluster.
+// transparent, if an operator chose an address, or if a config entry or the family of the addresses needs a later Consul
+// anyway. After a restore of an archive without them, services keep the addresses that they have in the cluster.
 
 // kindsBeforeAddresses are the kinds of config entries that Consul 1.10 knows.
 var kindsBeforeAddresses = []string{proxyDefaults, "service-defaults", "service-router", "service-splitter",
@@ -24,7 +24,8 @@ var kindsBeforeAddresses = []string{proxyDefaults, "service-defaults", "service-
 // transparent is the mode of such a proxy.
 const transparent = "transparent"
 
-// virtualIP is a virtual address, as its distance from 240.0.0.0. For one of another range, that wraps around.
+// virtualIP is a virtual address, as its distance from the start of the cluster's range. For an address outside that
+// range, the distance wraps around. Before concord.8, the distance was always that from 240.0.0.0.
 type virtualIP struct {
 	Service struct {
 		ServiceName struct{ Name string }
@@ -40,6 +41,7 @@ type virtualIP struct {
 type lastIP struct {
 	IP        string
 	IsCounter bool
+	Plan      *catalog.AddressPlan `archive:"rare"` // unless it is the usual one. Others ignore it.
 }
 
 // addresses are the virtual addresses of services.
@@ -48,6 +50,7 @@ type addresses struct {
 	ports map[string]map[string]string // by service and port
 	// named has names of services as people write them, by the same in lower case, with the indexes of what has the name.
 	named map[string]*virtualIP
+	plan  catalog.AddressPlan
 	used  bool
 }
 
@@ -100,19 +103,17 @@ func (a *addresses) add(v *catalog.VirtualAddresses) {
 
 // emit gives out the records.
 func (a *addresses) emit(emit func(kind byte, v any) error) error {
-	if !a.used || len(a.all) == 0 {
+	if !a.used && a.plan.InheritedIPv6 == "" || len(a.all) == 0 {
 		return nil
 	}
-	var last netip.Addr
+	within, last := a.plan.RangeIPv4(), netip.IPv4Unspecified()
 	for _, of := range a.all {
 		v := a.named[of.Service]
 		if v == nil { // a terminating gateway leads to the service, or it was in the mesh once
 			v = &virtualIP{}
 			v.Service.ServiceName.Name = of.Service
 		}
-		four := of.Chosen.As4()
-		four[0] -= firstVirtual
-		away := netip.AddrFrom4(four)
+		away := entry.Shifted(of.Chosen, -entry.NumberOf(within.Addr()))
 		v.IP = mapped(away)
 		v.PortIPs = a.ports[of.Service]
 		for _, ip := range of.Manual {
@@ -121,7 +122,7 @@ func (a *addresses) emit(emit func(kind byte, v any) error) error {
 		if err := emit(kindVirtualIP, v); err != nil {
 			return err
 		}
-		if !last.IsValid() || last.Less(away) {
+		if within.Contains(of.Chosen) && last.Less(away) {
 			last = away
 		}
 	}
@@ -131,11 +132,12 @@ func (a *addresses) emit(emit func(kind byte, v any) error) error {
 			return err
 		}
 	}
-	return emit(kindFreeIP, &lastIP{mapped(last), true})
+	counter := &lastIP{IP: mapped(last), IsCounter: true}
+	if a.plan.RaftIndex = (catalog.RaftIndex{}); a.plan != (catalog.AddressPlan{}) {
+		counter.Plan = &a.plan
+	}
+	return emit(kindFreeIP, counter)
 }
-
-// firstVirtual is the first byte of the least virtual address.
-const firstVirtual = 240
 
 // mapped is an address in the form of IPv6.
 func mapped(ip netip.Addr) string {
@@ -145,6 +147,7 @@ func mapped(ip netip.Addr) string {
 
 var errVirtualIP = errors.New("not the virtual addresses of a service")
 
+// takeVirtualIP leaves the distance in Chosen of the first result. A numbering makes an address of it.
 func takeVirtualIP(value []byte) ([]catalog.Portable, error) {
 	var v virtualIP
 	if err := decode(value, &v); err != nil || v.Service.Peer != "" { // Concord gives none to services of peers
@@ -154,9 +157,7 @@ func takeVirtualIP(value []byte) ([]catalog.Portable, error) {
 	if away = away.Unmap(); !ok || !away.Is4() {
 		return nil, errVirtualIP
 	}
-	four := away.As4()
-	four[0] += firstVirtual
-	of := &catalog.VirtualAddresses{Service: v.Service.ServiceName.Name, Chosen: netip.AddrFrom4(four)}
+	of := &catalog.VirtualAddresses{Service: v.Service.ServiceName.Name, Chosen: away}
 	for _, text := range v.ManualIPs {
 		ip, err := netip.ParseAddr(text)
 		if err != nil || !ip.Is4() {

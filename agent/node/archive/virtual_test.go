@@ -1,0 +1,59 @@
+package archive
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/catalog"
+)
+
+// Consul 2.0.3 gave these addresses. They stay in a migration, in a backup, and in the records for a rollback.
+func TestAddressesOfOtherRangesStay(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string][]string{
+		"range.snap": {"10.99.0.1", "10.99.0.2", "10.99.0.3"},
+		"ipv6.snap":  {"2000::ffff:0:1", "2000::ffff:0:2", "2000::ffff:0:3"},
+	} {
+		check := func(c *cluster, when string) {
+			for i, name := range []string{"web", "db", "api"} {
+				chain, err := read[*catalog.CompiledChain](t, c, &catalog.ChainQuery{Service: name}).Unfold()
+				require.NoError(t, err)
+				got := chain.AutoVirtualIPs[0]
+				if chain.VirtualInIPv6 {
+					got = chain.InIPv6(got)
+				}
+				require.Equal(t, want[i], got, "%s of %s %s", name, file, when)
+			}
+		}
+		distances := func(archive []byte) map[string]string {
+			all := map[string]string{}
+			for _, r := range recordsOf(t, bytes.NewReader(archive))[kindVirtualIP] {
+				var v virtualIP
+				require.NoError(t, decode(r.Value, &v))
+				all[v.Service.ServiceName.Name] = v.IP
+			}
+			return all
+		}
+		restored := func(archive []byte) *cluster {
+			c := newCluster(t)
+			_, err := restoreFrom(t.Context(), c, bytes.NewReader(archive), "")
+			require.NoError(t, err)
+			return c
+		}
+		consuls, err := os.ReadFile(filepath.Join(filepath.Dir(consul1_22), file))
+		require.NoError(t, err)
+		c := restored(consuls)
+		check(c, "at once")
+		check(restored(save(t, c, "")), "in a backup before the leader has set the range")
+		require.True(t, c.do(&catalog.SetVirtualRanges{Ranges: catalog.VirtualRanges{IPv4: "10.99.0.0/16"}}).OK)
+		check(c, "with the configured range")
+		own := save(t, c, "")
+		check(restored(own), "in a backup")
+		require.Len(t, distances(own), 3)
+		require.Equal(t, distances(consuls), distances(own), file)
+	}
+}
