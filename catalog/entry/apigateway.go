@@ -16,7 +16,7 @@ import (
 type APIGateway struct {
 	Head
 	// The default for listeners. With only Enabled, they present the gateway's leaf certificate.
-	TLS       GatewayTLS `json:",omitzero" recent:"guard"`
+	TLS       GatewayTLS `json:",omitzero" recent:"guard" known:"2.0"`
 	Listeners []APIListener
 	Defaults  *GatewayLimits `json:",omitempty" recent:"yes"`
 	ExtAuthz  *ExtAuthz      `json:",omitempty" recent:"yes"` // by default it does
@@ -52,7 +52,7 @@ type APIListener struct {
 // APITLS says how a listener encrypts.
 type APITLS struct {
 	Certificates []Reference
-	SDS          *SDS `json:",omitempty" recent:"guard"`
+	SDS          *SDS `json:",omitempty" recent:"guard" known:"2.0"`
 	MaxVersion   string
 	MinVersion   string
 	CipherSuites []string
@@ -158,7 +158,7 @@ type TextMatch struct {
 	Name  string
 	Value string
 	// Only for headers. A request without the header can match only the type present.
-	Invert bool `json:",omitempty" recent:"guard"`
+	Invert bool `json:",omitempty" recent:"guard" known:"2.1"`
 }
 
 // PathMatch is the form of a path.
@@ -170,10 +170,10 @@ type PathMatch struct {
 // HTTPService is a service with its share of the requests.
 type HTTPService struct {
 	Name            string
-	Weight          int // 0: the service gets no requests
+	Weight          int // 0: the service gets no requests, unless its rule has no other service
 	Filters         HTTPFilters
 	ResponseFilters HTTPResponseFilters
-	TLS             *IngressServiceTLS `json:",omitempty" recent:"guard"` // the certificate for the hosts of the route
+	TLS             *IngressServiceTLS `json:",omitempty" recent:"guard" known:"2.0"` // the certificate for the route's hosts
 	// The lowest limits of all routes apply.
 	Limits *GatewayLimits `json:",omitempty" recent:"yes"`
 }
@@ -189,7 +189,7 @@ type TCPRoute struct {
 // TCPService is that service.
 type TCPService struct {
 	Name   string
-	TLS    *IngressServiceTLS `json:",omitempty" recent:"guard"`
+	TLS    *IngressServiceTLS `json:",omitempty" recent:"guard" known:"2.0"`
 	Limits *GatewayLimits     `json:",omitempty" recent:"yes"` // the lowest limits of all routes apply
 }
 
@@ -212,8 +212,8 @@ type BoundAPIGateway struct {
 	Head
 	Listeners []BoundListener
 	Services  map[string][]Reference
-	// Listeners with security settings that an agent may not know until it is upgraded. Such an agent does not see
-	// them here, and so leaves them closed.
+	// Listeners with security settings that an agent of Consul may not know. Such an agent does not get them, and so
+	// leaves them closed.
 	Guarded []BoundListener `json:",omitempty"`
 	// Digests of the TCP ports, matches and certificates that each route has, by its name. It keeps them in a conflict.
 	// The API leaves them out.
@@ -236,6 +236,8 @@ type BoundListener struct {
 	Name         string
 	Routes       []Reference
 	Certificates []Reference
+	// For a listener in Guarded, the first version of Consul that heeds its settings. Empty: only Concord does.
+	KnownSince string `json:",omitempty"`
 }
 
 const (
@@ -267,7 +269,11 @@ func (g *APIGateway) check() error {
 	if len(g.Listeners) == 0 {
 		return errors.New("api gateway must have at least one listener")
 	}
-	if err := cmp.Or(g.TLS.check(), g.Defaults.check()); err != nil {
+	defaults := g.TLS
+	if defaults.SDS != nil && defaults.SDS.CertResource == "" { // listeners and routes name the certificates
+		defaults.SDS = nil
+	}
+	if err := cmp.Or(defaults.check(), g.Defaults.check()); err != nil {
 		return err
 	}
 	for i := range g.Listeners {
@@ -281,14 +287,14 @@ func (g *APIGateway) check() error {
 			}
 		}
 		t, _ := g.TLSOf(l)
-		if err := cmp.Or(l.check(), t.Versions().check()); err != nil {
+		if err := cmp.Or(l.check(g.TLS.SDS), t.Versions().check()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *APIListener) check() error {
+func (l *APIListener) check(ofGateway *SDS) error {
 	switch {
 	case !listenerName.MatchString(l.Name):
 		return fmt.Errorf("listener name %q is invalid, must be at least 1 character and contain only letters, "+
@@ -313,7 +319,12 @@ func (l *APIListener) check() error {
 	if err := checkHeaderSize(l.MaxRequestHeadersKB); err != nil {
 		return err
 	}
-	return cmp.Or(l.TLS.SDS.check("TLS.SDS"), l.TLS.Versions().check())
+	if l.TLS.SDS != nil {
+		if err := l.TLS.SDS.Within(ofGateway).check("TLS.SDS"); err != nil {
+			return err
+		}
+	}
+	return l.TLS.Versions().check()
 }
 
 func completeParents(all []Reference) {
@@ -341,11 +352,9 @@ func (r *HTTPRoute) complete() {
 		for n := range r.Rules[i].Matches {
 			r.Rules[i].Matches[n].Method = strings.ToUpper(r.Rules[i].Matches[n].Method)
 		}
-		// 0 means no requests. But Go programs that leave out all weights write it, too.
 		all := r.Rules[i].Services
-		weighed := slices.ContainsFunc(all, func(s HTTPService) bool { return s.Weight > 0 })
 		for n := range all {
-			if all[n].Weight < 0 || !weighed {
+			if all[n].Weight < 0 || all[n].Weight == 0 && len(all) == 1 {
 				all[n].Weight = 1
 			}
 		}

@@ -2,6 +2,7 @@ package entry
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 	"time"
 
@@ -135,4 +136,55 @@ func TestAnySettingOfTLSEncrypts(t *testing.T) {
 		_, encrypts := g.TLSOf(&g.Listeners[0])
 		require.Equal(t, want, encrypts, text)
 	}
+}
+
+func TestConsulGetsTheListenersThatItHeeds(t *testing.T) {
+	t.Parallel()
+	const listener = `"Listeners":[{"Name":"l","Port":1,"Protocol":"http"%s}]`
+	const sds = `"TLS":{"SDS":{"ClusterName":"a","CertResource":"b"}}`
+	for _, c := range []struct{ gateway, listener, rule, first string }{
+		{first: "unknown"},
+		{gateway: `"TLS":{"TLSMinVersion":"TLSv1_2"},`, first: "2.0.0dev:abc"},
+		{listener: "," + sds, first: "2.0.0dev:abc"},
+		{listener: "," + sds, rule: `"Matches":[{"Headers":[{"Match":"present","Name":"a","Invert":true}]}],`, first: "2.1.0"},
+		{listener: "," + sds, rule: `"Filters":{"ExtAuthz":{"Enabled":true}},`},
+	} {
+		s := listed{accepted(t, "service-defaults", "a", `"Protocol":"http"`),
+			accepted(t, kindAPIGateway, "g", c.gateway+fmt.Sprintf(listener, c.listener)),
+			accepted(t, kindHTTPRoute, "r", `"Parents":[{"Name":"g"}],"Rules":[{`+c.rule+`"Services":[{"Name":"a"}]}]`)}
+		bound, serves := listed(Bind(s, time.Time{})).Entry(kindBound, "g").(*BoundAPIGateway), false
+		for _, version := range []string{"unknown", "1.9.0", "1.22.7", "2.0.0dev:abc", "2.1.0", "10.0.0"} {
+			serves = serves || version == c.first
+			served, closed := bound.ForConsul(version)
+			require.Equal(t, serves, len(served) == 1, "%s: %v", version, c)
+			require.Equal(t, serves, len(closed) == 0, "%s: %v", version, c)
+		}
+	}
+}
+
+func TestAListenerInheritsTheSDSCluster(t *testing.T) {
+	t.Parallel()
+	g := accepted(t, kindAPIGateway, "g", `"TLS":{"SDS":{"ClusterName":"sds"}},"Listeners":[`+
+		`{"Name":"own","Port":1,"Protocol":"http","TLS":{"SDS":{"CertResource":"a"}}},`+
+		`{"Name":"plain","Port":2,"Protocol":"http"}]`).(*APIGateway)
+	own, encrypts := g.TLSOf(&g.Listeners[0])
+	require.True(t, encrypts)
+	require.Equal(t, &SDS{ClusterName: "sds", CertResource: "a"}, own.SDS)
+	require.Equal(t, &SDS{ClusterName: "sds", CertResource: "b"}, g.SDSOf(&g.Listeners[0], &SDS{CertResource: "b"}))
+	_, encrypts = g.TLSOf(&g.Listeners[1])
+	require.False(t, encrypts)
+	g.TLS.SDS = nil
+	require.ErrorContains(t, Finish(g), "ClusterName is required")
+}
+
+func TestOnlyASingleServiceIsServedWithoutAWeight(t *testing.T) {
+	t.Parallel()
+	r := accepted(t, kindHTTPRoute, "r", `"Rules":[{"Services":[{"Name":"a"}]},{"Services":[{"Name":"a"},{"Name":"b"}]}]`)
+	var weights []int
+	for _, rule := range r.(*HTTPRoute).Rules {
+		for _, s := range rule.Services {
+			weights = append(weights, s.Weight)
+		}
+	}
+	require.Equal(t, []int{1, 0, 0}, weights)
 }

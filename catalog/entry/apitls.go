@@ -19,11 +19,23 @@ func (g *APIGateway) TLSOf(l *APIListener) (t APITLS, encrypts bool) {
 	if len(t.CipherSuites) == 0 && t.MinVersion != "TLSv1_3" {
 		t.CipherSuites = g.TLS.CipherSuites
 	}
-	if len(t.Certificates) == 0 {
-		t.SDS = cmp.Or(t.SDS, g.TLS.SDS)
+	if t.SDS = t.SDS.Within(g.TLS.SDS); len(t.Certificates) > 0 || t.SDS != nil && t.SDS.CertResource == "" {
+		t.SDS = nil
 	}
 	tuned := t.MinVersion+t.MaxVersion != "" || len(t.CipherSuites) > 0
 	return t, g.TLS.Enabled || tuned || t.SDS != nil || len(t.Certificates) > 0
+}
+
+// PlainInConsul names the listeners that only the gateway's TLS.Enabled encrypts. Consul ignores that field.
+func (g *APIGateway) PlainInConsul() (names []string) {
+	without := *g
+	without.TLS.Enabled = false
+	for i := range g.Listeners {
+		if _, encrypts := without.TLSOf(&g.Listeners[i]); g.TLS.Enabled && !encrypts {
+			names = append(names, g.Listeners[i].Name)
+		}
+	}
+	return names
 }
 
 // Versions are the versions and ciphers.
@@ -34,7 +46,7 @@ func (t *APITLS) Versions() *TLSSettings {
 // SDSOf is the certificate of a route at a listener. A route may leave it to the listener or the gateway to name the
 // server.
 func (g *APIGateway) SDSOf(l *APIListener, route *SDS) *SDS {
-	if from := cmp.Or(l.TLS.SDS, g.TLS.SDS); route != nil && route.ClusterName == "" && from != nil {
+	if from := l.TLS.SDS.Within(g.TLS.SDS); route != nil && route.ClusterName == "" && from != nil {
 		return &SDS{ClusterName: from.ClusterName, CertResource: route.CertResource}
 	}
 	return route

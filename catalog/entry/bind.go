@@ -17,7 +17,7 @@ func Bind(s State, now time.Time) []Entry {
 	for _, e := range s.All(kindHTTPRoute) {
 		r := *e.(*HTTPRoute)
 		one := &binding{Head: &r.Head, parents: r.Parents, status: &r.Status, http: &r, protocol: "http", sds: r.SDS(),
-			guarded: guarded(r)}
+			guards: guardsOf(r)}
 		for _, rule := range r.Rules {
 			for _, service := range rule.Services {
 				one.services = append(one.services, service.Name)
@@ -28,7 +28,7 @@ func Bind(s State, now time.Time) []Entry {
 	for _, e := range s.All(kindTCPRoute) {
 		r := *e.(*TCPRoute)
 		one := &binding{Head: &r.Head, parents: r.Parents, status: &r.Status, protocol: "tcp", sds: r.SDS(),
-			guarded: guarded(r)}
+			guards: guardsOf(r)}
 		for _, service := range r.Services {
 			one.services = append(one.services, service.Name)
 		}
@@ -103,7 +103,7 @@ type binding struct {
 	services []string
 	protocol string
 	sds      *SDS
-	guarded  bool
+	guards   guards
 
 	valid     Condition
 	claims    map[Reference]*claim // by listener
@@ -168,7 +168,8 @@ func (b *binder) gateway(g *APIGateway) *BoundAPIGateway {
 			valid = Condition{Type: "Accepted", Status: "False", Reason: "InvalidCertificates",
 				Message: "gateway references invalid certificates"}
 		}
-		if p.guarded {
+		if len(p.guards) > 0 {
+			listener.KnownSince = p.guards.knownSince()
 			bound.Guarded = append(bound.Guarded, listener)
 		} else {
 			bound.Listeners = append(bound.Listeners, listener)

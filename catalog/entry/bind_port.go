@@ -13,7 +13,7 @@ import (
 type port struct {
 	number    int
 	claims    []*claim // in the order in which proxies take them, listener by listener
-	guarded   bool     // its listeners are stored in Guarded
+	guards    guards   // with any, its listeners are stored in Guarded
 	contested bool     // several tcp-routes want it
 
 	owners map[string]*binding // the route that gets each thing that only one can have, by its key
@@ -63,7 +63,7 @@ func (b *binder) ports(g *APIGateway) map[int]*port {
 			p.share(g, before)
 		}
 		for _, c := range p.claims {
-			p.guarded, p.certified = p.guarded || c.guarded, p.certified || c.sds != nil
+			p.guards, p.certified = append(p.guards, c.guards...), p.certified || c.sds != nil
 		}
 		// The routes stay listed, so that the same ones are served when the certificate is back.
 		for _, c := range p.claims {
@@ -78,7 +78,7 @@ func (b *binder) ports(g *APIGateway) map[int]*port {
 // listen adds a listener to its port, with the routes that fit it.
 func (b *binder) listen(p *port, g *APIGateway, l *APIListener) {
 	t, _ := g.TLSOf(l)
-	p.guarded = p.guarded || guarded(*l) || guarded(APIGateway{TLS: g.TLS})
+	p.guards = append(p.guards, guardsOf(APIGateway{TLS: g.TLS, Listeners: []APIListener{*l}})...)
 	p.lacks = p.lacks || len(t.Certificates) > 0
 	p.certified = p.certified || t.SDS != nil ||
 		slices.ContainsFunc(t.Certificates, func(c Reference) bool { return b.Entry(c.Kind, c.Name) != nil })

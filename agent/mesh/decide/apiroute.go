@@ -18,13 +18,12 @@ type APIPart struct {
 	Weight  float64
 }
 
-// Parts are the services that get requests of a rule, and the sum of their weights. One with the weight 0 gets none.
-// If all have it, nobody has said how to divide the requests.
+// Parts are the services that get requests of a rule, and the sum of their weights. One with the weight 0 gets none,
+// unless it is the only one.
 func (r *APIRule) Parts(g *state.Proxy) (parts []*APIPart, total float64) {
-	weighed := slices.ContainsFunc(r.Services, func(s entry.HTTPService) bool { return s.Weight > 0 })
 	for i := range r.Services {
 		s := &r.Services[i]
-		if u := g.UpstreamOf(s.Name); u != nil && (s.Weight > 0 || !weighed) {
+		if u := g.UpstreamOf(s.Name); u != nil && (s.Weight > 0 || len(r.Services) == 1) {
 			p := &APIPart{u, s, float64(max(1, s.Weight))}
 			parts, total = append(parts, p), total+p.Weight
 		}

@@ -126,7 +126,8 @@ func apiGatewayRoutes(t *testing.T, v *live) {
 		return n
 	}
 	require.Equal(t, map[string]int{"stable": 50}, count("/none", 50))
-	require.Len(t, count("/both", 50), 2)
+	status, _ = c.get("/both")
+	require.Equal(t, 503, status)
 	parts := count("/mixed/x", 200)
 	for _, name := range []string{"old", "cart", "shop", "stable"} {
 		require.InDelta(t, 50, parts[name], 35, "five times the standard deviation: %v", parts)

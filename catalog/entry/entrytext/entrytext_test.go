@@ -99,14 +99,13 @@ Config { protocol = "http" inner { a_b = [1, "x"] } }`)
 	require.Contains(t, got, `"Config":{"inner":{"a_b":[1,"x"]},"protocol":"http"}`)
 }
 
-// The weight of a service in an http-route is 1, unless the operator writes another one. Programs write 0 for all if
-// they leave the weights out.
+// The weight of a service in an http-route is 1, unless the operator writes another one.
 func TestWeights(t *testing.T) {
 	t.Parallel()
 	for services, want := range map[string]string{
 		`{"Name":"a"},{"Name":"b","Weight":0},{"Name":"c","weight":3}`: "1 0 3",
 		`{"Name":"a","weight":null},{"Name":"b","Weight":"2"}`:         "1 2",
-		`{"Name":"a","Weight":0},{"Name":"b","Weight":0}`:              "1 1",
+		`{"Name":"a","Weight":0},{"Name":"b","Weight":0}`:              "0 0",
 		`{"Name":"a","Weight":-1},{"Name":"b","Weight":2}`:             "1 2",
 	} {
 		for range 2 { // what a server keeps means the same
