@@ -32,6 +32,16 @@ func ValidateMeta(meta map[string]string) error {
 // MetaFederation is the reserved key of mesh gateways that lead to the servers. Its value is "1".
 const MetaFederation = "consul-wan-federation"
 
+// ValidateMeta also refuses that key for any other kind of service, because Consul cannot restore such a service.
+func (s *NodeService) ValidateMeta() error {
+	if v, has := s.Meta[MetaFederation]; has && s.Kind != KindMeshGateway {
+		return fmt.Errorf("Couldn't load metadata pair ('%s', '%s'): %s", MetaFederation, v, reservedMeta)
+	}
+	return ValidateMeta(s.Meta)
+}
+
+const reservedMeta = "Key prefix 'consul-' is reserved for internal use"
+
 // ExposesServers tells whether a service is such a gateway.
 func (s *NodeService) ExposesServers() bool {
 	return s.Kind == KindMeshGateway && s.Meta[MetaFederation] == "1"
@@ -46,7 +56,7 @@ func wrongMeta(k, v string) string {
 	case len(k) > maxMetaKey:
 		return fmt.Sprintf("Key is too long (limit: %d characters)", maxMetaKey)
 	case strings.HasPrefix(k, "consul-") && k != MetaFederation:
-		return "Key prefix 'consul-' is reserved for internal use"
+		return reservedMeta
 	case len(v) > maxMetaValue:
 		return fmt.Sprintf("Value is too long (limit: %d characters)", maxMetaValue)
 	}

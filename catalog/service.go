@@ -331,13 +331,13 @@ func validateService(s *NodeService) error {
 	return nil
 }
 
-// refusal tells why clients may no longer register such a service. An older entry of the log may still have one like
+// Refusal tells why clients may no longer register such a service. An older entry of the log may still have one like
 // it.
-func (s *NodeService) refusal(node string) error {
+func (s *NodeService) Refusal(node string) error {
 	if s.PeerName != "" {
 		return ErrPeerName
 	}
-	if err := ValidateMeta(s.Meta); err != nil {
+	if err := s.ValidateMeta(); err != nil {
 		return fmt.Errorf("failed inserting service: Invalid Service Meta for node %s and serviceID %s: %w", node, cmp.Or(s.ID, s.Service), err)
 	}
 	if err := s.Ports.Validate(s.Port); err != nil {

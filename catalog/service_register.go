@@ -73,7 +73,7 @@ func (c *Register) validate() error {
 
 func (c *Register) prepare() error {
 	if c.Service != nil {
-		if err := c.Service.refusal(c.Node); err != nil {
+		if err := c.Service.Refusal(c.Node); err != nil {
 			return err
 		}
 	}

@@ -231,7 +231,7 @@ func CheckTxn(ops []TxnOp) []TxnError {
 		if err := op.check(); err != nil || op.Service == nil || op.Verb == TxnGet {
 			return err
 		}
-		return op.Service.refusal(op.ServiceNode)
+		return op.Service.Refusal(op.ServiceNode)
 	})
 }
 

@@ -24,7 +24,9 @@ func openService(a Agent) (*service, error) {
 		HandshakeTimeout: a.HandshakeTimeout(), Budgets: a.Budgets(), Redirects: redirect.New()}
 	streams := subscribe.New(a, calls.Relay, calls.Budgets, calls.Redirects, a.Logger())
 	calls.GRPC = streams.Serve
-	s := &service{calls: rpc.New(calls), redirects: calls.Redirects}
+	s := &service{redirects: calls.Redirects}
+	calls.Pool = func() rpc.Pool { return s.pool } // calls come after it has opened
+	s.calls = rpc.New(calls)
 	s.ctx, s.close = context.WithCancel(a.Context())
 	context.AfterFunc(s.ctx, streams.Close)
 	return s, nil

@@ -145,7 +145,7 @@ func (d *ServiceDefinition) Validate() error {
 	if addr, err := netip.ParseAddr(d.Address); err == nil && addr.IsUnspecified() {
 		return invalid("Invalid service address")
 	}
-	if err := catalog.ValidateMeta(d.Meta); err != nil {
+	if err := (&catalog.NodeService{Kind: d.Kind, Meta: d.Meta}).ValidateMeta(); err != nil {
 		return invalid("Invalid Service Meta: %v", err)
 	}
 	if err := validateWeights(d.Weights); err != nil {

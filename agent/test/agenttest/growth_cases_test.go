@@ -36,6 +36,7 @@ func growthCases() (all []growthCase) {
 		overGRPC("TrustBundleRead", named("east")),
 		overGRPC("PeeringList", nil),
 		overGRPC("PeeringRead", named("east")),
+		overGRPC("GetImportedServices", nil),
 		overGRPC("GetResolvedExportedServices", nil))
 }
 

@@ -344,6 +344,14 @@ func (s *site) requireNoWarnings() {
 	awaitResponse(s.t, s.client, "PUT", "kv/up", "3", "^200 true")
 	awaitResponse(s.t, s.servers[0], "GET", "health/node/client", nil, "passing")
 	for _, p := range append(s.servers, s.client) {
+		if p != s.client { // until then, a server probes the new agent in Consul's protocol
+			testcluster.Eventually(s.t, "the end of Consul's agent at "+p.Name, func() string {
+				if strings.Contains(p.Log(), "agent.consul_agents: serf: EventMemberFailed: client") {
+					return ""
+				}
+				return "it is not in the log"
+			})
+		}
 		log := p.Log()
 		for line := range strings.Lines(log[strings.LastIndex(log, "+concord."):]) {
 			if !strings.Contains(line, "method=PUT url=/v1/kv/") { // the test's own writes fail during the outage

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -165,7 +166,7 @@ var states = map[serf.MemberStatus]swim.State{serf.StatusAlive: swim.StateAlive,
 
 // look returns the present view. Without a member it is empty.
 func (m *member) look() *view {
-	v := &view{ips: map[netip.Addr]bool{}, stale: make(chan struct{})}
+	v := &view{ips: map[netip.Addr][]swim.Member{}, stale: make(chan struct{})}
 	if m == nil {
 		return v
 	}
@@ -176,7 +177,8 @@ func (m *member) look() *view {
 			State: states[o.Status], Tags: o.Tags}
 		switch names[o.Name] = true; {
 		case o.Tags[tagRole] != roleServer:
-			v.agents, v.ips[ip.Unmap()] = append(v.agents, swim.Member{Update: u}), true
+			agent := swim.Member{Update: u}
+			v.agents, v.ips[ip.Unmap()] = append(v.agents, agent), append(v.ips[ip.Unmap()], agent)
 		case u.State == swim.StateAlive:
 			v.servers = append(v.servers, swim.Member{Update: u})
 		}
@@ -249,6 +251,9 @@ func (l serfLog) Write(p []byte) (int, error) {
 			level = hclog.Debug
 		}
 	}
+	if replacedAgent.MatchString(text) {
+		level = hclog.Debug
+	}
 	switch line := "agent.consul_agents: " + text[:min(len(text), maxLine)]; {
 	case level < l.log.GetLevel():
 	case level == hclog.Info:
@@ -259,6 +264,10 @@ func (l serfLog) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
+
+// replacedAgent matches a contact with a host that no longer runs Consul. The member's failure is logged in its turn.
+var replacedAgent = regexp.MustCompile(
+	`(Failed fallback TCP ping|Push/Pull with .* failed): .*(connection reset|connection refused|broken pipe|EOF)`)
 
 // maxLine bounds a line of the libraries in bytes.
 const maxLine = 1024

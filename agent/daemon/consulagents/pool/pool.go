@@ -108,7 +108,7 @@ func (s signal) raise() {
 type view struct {
 	agents  []swim.Member // Consul's, in any state
 	servers []swim.Member // Concord's that live, this one too, by name
-	ips     map[netip.Addr]bool
+	ips     map[netip.Addr][]swim.Member
 	stale   chan struct{} // closed when there is a newer one
 }
 
@@ -261,7 +261,7 @@ func (p *Pool) HasAgents() bool { return p.view.Load().hasAgents() }
 func (p *Pool) Knows(ip netip.Addr) bool {
 	for end := time.After(joinTime); ; {
 		v := p.view.Load()
-		if v.ips[ip] {
+		if len(v.ips[ip]) > 0 {
 			return true
 		}
 		select {
@@ -272,6 +272,11 @@ func (p *Pool) Knows(ip netip.Addr) bool {
 			return false
 		}
 	}
+}
+
+// AgentsAt lists the live agents with an address.
+func (p *Pool) AgentsAt(ip netip.Addr) []swim.Member {
+	return slices.DeleteFunc(slices.Clone(p.view.Load().ips[ip]), func(m swim.Member) bool { return !isLive(m) })
 }
 
 // ForceLeave turns a failed agent into one that has left. It returns false if the pool has no agent of that name.

@@ -193,6 +193,7 @@ func grpcCases(s *site) []permissionCase {
 		{method: "PeeringList", row: "GET /v1/peerings"},
 		{method: "PeeringRead", row: "GET /v1/peering/{peer}", args: name},
 		{method: "GetResolvedExportedServices", row: "GET /v1/exported-services"},
+		{method: "GetImportedServices", row: "GET /v1/imported-services"},
 		{method: "GenerateToken", row: "POST /v1/peering/token",
 			args: pb.Fields{}.WithText(1, "hush2").WithText(6, "127.0.0.9:1")},
 		{method: "Establish", row: "POST /v1/peering/establish", args: pb.Fields{}.WithText(1, "hush3").WithText(2, token),

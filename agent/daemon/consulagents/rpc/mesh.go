@@ -108,8 +108,24 @@ func (r *chainRequest) compile(c *call) (*entry.Chain, error) {
 	if compiled.Err != "" {
 		return nil, errors.New(compiled.Err)
 	}
-	return compiled.Unfold()
+	chain, err := compiled.Unfold()
+	if err != nil || len(chain.AutoVirtualIPs) == 0 {
+		return chain, err
+	}
+	inIPv6 := chain.VirtualInIPv6
+	if !inIPv6 && c.address().Is6() {
+		var version string
+		version, err = c.version()
+		inIPv6 = entry.CompareVersions(version, catchesIPv6Since) >= 0
+	}
+	if inIPv6 {
+		chain.AutoVirtualIPs[0] = chain.InIPv6(chain.AutoVirtualIPs[0])
+	}
+	return chain, err
 }
+
+// catchesIPv6Since is the first version of Consul whose transparent proxies use IPv6 if their agent does.
+const catchesIPv6Since = "1.22"
 
 // virtualAddress is empty for a service without one. Those of other clusters have none here.
 func virtualAddress(c *call, l *lookup) (any, error) {

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"concord/agent/daemon/consulagents/rpc/codec"
@@ -32,7 +33,7 @@ func init() {
 const entryRoute = "/v1/config/{kind}/{name}"
 
 // sentEntry is an entry as agents read it.
-func sentEntry(stored *catalog.ConfigEntry) (any, error) {
+func (c *call) sentEntry(stored *catalog.ConfigEntry) (any, error) {
 	switch e := stored.Entry().(type) {
 	case nil:
 		return nil, fmt.Errorf("the %s entry %q was written by a newer release: upgrade this server",
@@ -40,18 +41,35 @@ func sentEntry(stored *catalog.ConfigEntry) (any, error) {
 	case *entry.ProxyDefaults:
 		protocol, _ := e.Config["protocol"].(string)
 		return codec.Packed{codec.Record{e, codec.Field{Name: "Protocol", Value: protocol}}}, nil
-	case *entry.BoundAPIGateway:
-		services := map[catalog.ServiceName][]entry.Reference{}
-		for name, routes := range e.Services {
-			services[catalog.ServiceName{Name: name}] = routes
+	case *entry.APIGateway:
+		if len(e.PlainInConsul()) > 0 { // any version makes an agent encrypt, and this one limits nothing
+			e.TLS.TLSMaxVersion = "TLS_AUTO"
 		}
-		return struct {
-			*entry.BoundAPIGateway
-			Services map[catalog.ServiceName][]entry.Reference
-		}{e, services}, nil
+		return e, nil
+	case *entry.BoundAPIGateway:
+		return c.sentBindings(e)
 	default:
 		return e, nil
 	}
+}
+
+// sentBindings has the listeners whose settings the caller heeds.
+func (c *call) sentBindings(e *entry.BoundAPIGateway) (any, error) {
+	if slices.ContainsFunc(e.Guarded, func(l entry.BoundListener) bool { return l.KnownSince != "" }) {
+		version, err := c.version()
+		if err != nil {
+			return nil, err
+		}
+		e.Listeners, e.Guarded = e.ForConsul(version)
+	}
+	services := map[catalog.ServiceName][]entry.Reference{}
+	for name, routes := range e.Services {
+		services[catalog.ServiceName{Name: name}] = routes
+	}
+	return struct {
+		*entry.BoundAPIGateway
+		Services map[catalog.ServiceName][]entry.Reference
+	}{e, services}, nil
 }
 
 type entryName struct{ Kind, Name string }
@@ -64,7 +82,7 @@ func readEntry(c *call, r *entryName) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := sentEntry(v.(*catalog.ConfigEntry))
+	e, err := c.sentEntry(v.(*catalog.ConfigEntry))
 	return codec.Packed{r.Kind, e, c.Meta()}, err
 }
 
@@ -76,7 +94,7 @@ func listEntries(c *call, r *entryName) (any, error) {
 	stored, _ := v.([]*catalog.ConfigEntry)
 	list := make([]any, len(stored))
 	for i := 0; i < len(list) && err == nil; i++ {
-		list[i], err = sentEntry(stored[i])
+		list[i], err = c.sentEntry(stored[i])
 	}
 	return codec.Packed{len(list), r.Kind, codec.Record{codec.Field{Name: "Kind", Value: r.Kind},
 		codec.Field{Name: "Entries", Value: list}, c.Meta()}}, err
@@ -127,7 +145,33 @@ func applyEntry(c *call, packed *[]byte) (any, error) {
 	for _, name := range []string{"Hash", "Status"} { // the servers say these
 		delete(ch.fields, name)
 	}
+	if ch.kind.Name == "http-route" {
+		if version, _ := c.version(); entry.CompareVersions(version, "2.0") < 0 {
+			dropWeights(ch.fields)
+		}
+	}
 	return c.Endpoint("PUT /v1/config", "", c.params("cas", ch.cas), ch.fields)
+}
+
+// dropWeights leaves out the weights of each rule that has only zeros. Before Consul 2, that meant equal shares.
+func dropWeights(route map[string]any) {
+	within := func(of map[string]any, field string) (all []map[string]any) {
+		list, _ := of[field].([]any)
+		for _, v := range list {
+			if fields, ok := v.(map[string]any); ok {
+				all = append(all, fields)
+			}
+		}
+		return all
+	}
+	for _, rule := range within(route, "Rules") {
+		services := within(rule, "Services")
+		if !slices.ContainsFunc(services, func(s map[string]any) bool { return s["Weight"] != int64(0) }) {
+			for _, s := range services {
+				delete(s, "Weight")
+			}
+		}
+	}
 }
 
 func deleteEntry(c *call, packed *[]byte) (any, error) {

@@ -25,11 +25,24 @@ func (c *call) checkNames(node string, s *catalog.NodeService) error {
 
 // isStored tells whether the catalog has a node, and also its service if that has an invalid name.
 func (c *call) isStored(node string, s *catalog.NodeService) bool {
+	if s == nil || utf8.ValidString(s.Service) && utf8.ValidString(s.ID) {
+		return c.storedNode(node) != nil
+	}
+	return c.storedService(node, s) != nil
+}
+
+func (c *call) storedNode(node string) *catalog.NodeServices {
 	v, _ := c.Endpoint("GET /v1/catalog/node/{node}", node, nil, nil)
 	n, _ := v.(*catalog.NodeServices)
-	if n == nil || s == nil || utf8.ValidString(s.Service) && utf8.ValidString(s.ID) {
-		return n != nil
+	return n
+}
+
+// storedService is the instance with the ID and the name of another one; nil: the catalog has none.
+func (c *call) storedService(node string, s *catalog.NodeService) *catalog.NodeService {
+	if n := c.storedNode(node); n != nil {
+		if old := n.Services[cmp.Or(s.ID, s.Service)]; old != nil && old.Service == s.Service {
+			return old
+		}
 	}
-	old := n.Services[cmp.Or(s.ID, s.Service)]
-	return old != nil && old.Service == s.Service
+	return nil
 }

@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"net/http"
 	"reflect"
@@ -14,6 +15,7 @@ import (
 	"concord/agent/daemon/consulagents/rpc/codec"
 	"concord/agent/wire"
 	"concord/catalog"
+	"concord/swim"
 )
 
 // An agent compares its services and checks with these answers every minute or two, and registers again what differs.
@@ -47,8 +49,7 @@ type registration struct {
 	PeerName string
 }
 
-// register is for an agent's own node, and for whatever its clients register in the catalog. Only the latter have to
-// follow today's rules: an agent may have a service that its release accepted.
+// register is for an agent's own node, and for whatever its clients register in the catalog.
 func register(c *call, r *registration) (any, error) {
 	cmd := &r.Register
 	cmd.Datacenter = c.Datacenter()
@@ -58,7 +59,7 @@ func register(c *call, r *registration) (any, error) {
 	if r.Service != nil {
 		cmd.Service = &r.Service.NodeService
 		cmd.Service.Proxy, cmd.Service.Connect.Native = r.Service.Proxy.Proxy(), r.Service.Connect.Native
-		if r.Service.Connect.SidecarService != nil && !ofAgent(cmd) {
+		if r.Service.Connect.SidecarService != nil {
 			return nil, errors.New("Connect: catalog registration does not support sidecar services: " +
 				"register the proxy as a separate service")
 		}
@@ -70,7 +71,7 @@ func register(c *call, r *registration) (any, error) {
 	if r.Service != nil && len(r.Service.Ports) == 0 {
 		r.Service.Ports = nil // also if the agent's service breaks a rule, and so is not completed
 	}
-	if err := catalog.Prepare(cmd); err != nil && !(ofAgent(cmd) && catalog.Validate(cmd) == nil) {
+	if err := catalog.Prepare(cmd); err != nil && !c.tolerates(cmd) {
 		return nil, err
 	}
 	resp, err := c.Do(&wire.Request{Command: wire.AppendCommand(nil, cmd)})
@@ -88,8 +89,32 @@ func register(c *call, r *registration) (any, error) {
 	return done, nil
 }
 
-// ofAgent tells whether a registration looks like an agent's own. That only decides about rules of form, and never
-// about permissions.
+// tolerates tells whether a service that breaks a rule is registered all the same. An agent has accepted its services
+// by the rules of its own version, and its clients can send whatever it sends. So the service must follow the rules
+// that all versions have, unless the catalog has the same fault already.
+func (c *call) tolerates(r *catalog.Register) bool {
+	if catalog.Validate(r) != nil {
+		return false
+	}
+	old := c.storedService(r.Node, r.Service)
+	if old != nil && fmt.Sprint(old.Refusal(r.Node)) == fmt.Sprint(r.Service.Refusal(r.Node)) {
+		return true
+	}
+	return validInSomeVersion(r.Service) && slices.ContainsFunc(c.callers(), func(m swim.Member) bool {
+		return m.Name == r.Node && m.ID == r.ID
+	})
+}
+
+// validInSomeVersion has the rules by which every agent since Consul 1.7 refuses a service.
+func validInSomeVersion(s *catalog.NodeService) bool {
+	if s.Kind == catalog.KindProxy &&
+		(s.Proxy.Config().DestinationServiceName == "" || s.Port == 0 && s.SocketPath == "" || s.Connect.Native) {
+		return false
+	}
+	return s.ValidateMeta() == nil
+}
+
+// ofAgent tells whether a registration looks like an agent's own. Any client can make it look so.
 func ofAgent(r *catalog.Register) bool {
 	_, segment := r.NodeMeta["consul-network-segment"]
 	return r.ID != "" && segment

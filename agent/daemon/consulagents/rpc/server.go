@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -57,6 +58,8 @@ type Config struct {
 	Budgets *admission.ConsulAgents
 	// Redirects has the agents that should use another server.
 	Redirects *redirect.Table
+	// Pool returns the gossip pool of the agents.
+	Pool func() Pool
 	// HandshakeTimeout is limits.rpc_handshake_timeout.
 	HandshakeTimeout time.Duration
 	// Guests lets agents without a certificate call the methods that give them one.
@@ -92,7 +95,8 @@ type peer struct {
 	guest  bool
 	memory *admission.ConnMemory
 
-	series series
+	series  series
+	awaited sync.Once // that gossip tells of an agent with its address
 }
 
 // Serve serves a connection from its first byte on, and closes it. Calls under way end with it.

@@ -106,6 +106,9 @@ func bare(t testing.TB, s *site, cfg rpc.Config) (*rpc.Server, *logText) {
 	none, err := certs.Open(certs.Config{Datacenter: "dc1", Domain: "consul"})
 	require.NoError(t, err)
 	cfg.Certs, cfg.Budgets = none, cmp.Or(cfg.Budgets, admission.New(admission.Config{}).ConsulAgents)
+	if cfg.Pool == nil {
+		cfg.Pool = func() rpc.Pool { return agents(nil) }
+	}
 	return rpc.New(cfg), log
 }
 

@@ -186,3 +186,11 @@ func listExported(c *endpoint.Relayed, r fields) (f fields, _ error) {
 	}
 	return f, err
 }
+
+func listImported(c *endpoint.Relayed, r fields) (f fields, _ error) {
+	list, err := invoke[[]struct{ Service, SourcePeer string }](c, r.Text(1), "GET /v1/imported-services", "", nil)
+	for _, i := range list {
+		f = f.With(1, fields{}.WithText(1, i.Service).WithText(3, i.SourcePeer))
+	}
+	return f, err
+}

@@ -137,6 +137,7 @@ var methods = map[string]method{
 	peeringService + "Establish":                counted("Establish", relayed(establish)),
 
 	entryService + "GetResolvedExportedServices": counted("GetResolvedExportedServices", relayed(listExported)),
+	entryService + "GetImportedServices":         counted("GetImportedServices", relayed(listImported)),
 
 	"/hashicorp.consul.internal.operator.OperatorService/TransferLeader": counted("TransferLeader",
 		relayed(transferLeader)),
