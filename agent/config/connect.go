@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"encoding/json"
+	"net/netip"
 	"slices"
 
 	"concord/agent/mesh/authority"
@@ -23,6 +24,9 @@ func (b *builder) connectKeys() []key {
 		{name: "connect.ca_config", to: &c.Settings,
 			help: "Initial settings of the CA provider, such as leaf_cert_ttl. To change them later, use `connect ca " +
 				"set-config`."},
+		{name: "token_dirs", to: &c.TokenDirs, flag: "token-dirs",
+			help: "Directories, separated by commas, from which the CA's login at Vault may read files, in place of " +
+				"/var/run/secrets and /run/secrets."},
 		{name: "connect.virtual_ip_cidr_v4", to: &b.out.Agent.Node.VirtualRanges.IPv4,
 			help: "IPv4 range for the virtual IPs of services; initially 240.0.0.0/4. All servers need the same value."},
 		{name: "connect.virtual_ip_cidr_v6", to: &b.out.Agent.Node.VirtualRanges.IPv6,
@@ -34,6 +38,11 @@ func (b *builder) connect() {
 	p := &b.out.Agent
 	c := &p.Connect
 	c.Primary, p.HTTP.Connect = b.primary, c.Enabled
+	for _, text := range []*string{&p.Node.VirtualRanges.IPv4, &p.Node.VirtualRanges.IPv6} {
+		if network, err := netip.ParsePrefix(*text); err == nil && network != network.Masked() { // Consul ignores those bits
+			*text = network.Masked().String()
+		}
+	}
 	if err := p.Node.VirtualRanges.Validate(); err != nil {
 		b.fail("%v", err)
 	} else if !p.Node.Server && p.Node.VirtualRanges != (catalog.VirtualRanges{}) {

@@ -13,10 +13,10 @@ func Differences(args []string) ([]string, error) {
 	return slices.DeleteFunc(warnings, func(w string) bool { return !strings.Contains(w, unlikeConsul) }), err
 }
 
-// CASettings is connect.ca_config of an agent with these arguments.
-func CASettings(args []string) (map[string]any, error) {
+// CASettings are connect.ca_config and token_dirs of an agent with these arguments.
+func CASettings(args []string) (ca map[string]any, tokenDirs string, err error) {
 	rt, _, err := fromArguments(args, true)
-	return rt.Agent.Connect.Settings, err
+	return rt.Agent.Connect.Settings, rt.Agent.Connect.TokenDirs, err
 }
 
 // impliedSwitches are deprecated keys that also turn something on in Consul, even if their file turns it off.

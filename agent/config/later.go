@@ -43,6 +43,7 @@ func laterKeys() []key {
 		telemetry.circonus_submission_url`)
 	return group(unserved, "", append(circonus,
 		other("experiments", []string(nil), "Experiments"),
+		other("feature_gates.bootstrap", map[string]any(nil), ""),
 		other("locality.region", "", ""),
 		other("locality.zone", "", ""),
 		other("telemetry.enable_host_metrics", false, "Telemetry.EnableHostMetrics"),

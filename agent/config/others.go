@@ -79,6 +79,8 @@ func (b *builder) pointlessKeys() []key {
 		group(pointless, "Concord has no update check",
 			other("disable_anonymous_signature", b.dev, "DisableAnonymousSignature"),
 			other("disable_update_check", false, "DisableUpdateCheck")),
+		group(pointless, "Concord keeps no federation states",
+			other("federation_state_anti_entropy_sync_interval", time.Duration(0), "")),
 		group(pointless, "the list of certificates is not cached",
 			other("telemetry.certificate.cache_duration", 5*time.Minute, "")),
 		group(pointless, "servers never move xDS streams to another server",

@@ -22,6 +22,8 @@ type ConnectConfig struct {
 	// Provider and Settings are those of a new cluster.
 	Provider string
 	Settings map[string]any
+	// TokenDirs is the key token_dirs.
+	TokenDirs string
 }
 
 // openAuthority prepares the part of this agent in the certificate authority. It works once the node runs.
@@ -31,7 +33,8 @@ func (a *Agent) openAuthority() error {
 	c := a.cfg.Connect
 	if a.cfg.Node.Server && (c.Enabled || a.enrolls()) {
 		a.keeper = authority.NewKeeper(authority.Config{Datacenter: a.cfg.Node.Datacenter, Primary: c.Primary,
-			Domains: []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}, Provider: c.Provider, Settings: c.Settings,
+			TokenDirs: c.TokenDirs,
+			Domains:   []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}, Provider: c.Provider, Settings: c.Settings,
 			Leads:   func() bool { return a.runner.Leads() },
 			Token:   asker{a, func(t *Tokens) string { return t.Replication }}.fingerprint,
 			Follows: a.followsPrimary, Checked: a.noteCATrouble, Consul: a.formerConsul,

@@ -42,6 +42,7 @@ func Traffic(state State, defaultAllow bool) (archive.Faults, error) {
 		}
 	}
 	t.proxies(stored)
+	t.gateways()
 	t.roots()
 	t.checks()
 	t.queries()

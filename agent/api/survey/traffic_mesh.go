@@ -26,6 +26,11 @@ func (t *traffic) ofEntry(e entry.Entry) []string {
 		return ofVersions(e.EnvoyExtensions)
 	case *entry.HTTPRoute:
 		return ofRoute(e)
+	case *entry.APIGateway:
+		if plain := e.PlainInConsul(); len(plain) > 0 {
+			return []string{"Consul ignores its TLS.Enabled, but here these listeners encrypt: " + strings.Join(plain, ", ") +
+				": move their clients to TLS, or remove Enabled"}
+		}
 	case *entry.TerminatingGateway:
 		return t.terminating(e)
 	case *entry.ServiceResolver:
@@ -234,6 +239,23 @@ func (t *traffic) proxies(stored []*catalog.ConfigEntry) {
 			!served[strings.ToLower(e.Name)] {
 			c := catalog.ProxyConfig{DestinationServiceName: e.Name, LocalServicePort: 80}
 			try(&catalog.NodeService{Kind: catalog.KindProxy, Service: e.Name, Mesh: catalog.Mesh{Proxy: c.Proxy()}}, false)
+		}
+	}
+}
+
+// gateways names the listeners that close, because their host's agent would ignore a security setting.
+func (t *traffic) gateways() {
+	for _, stored := range ask[[]*catalog.ConfigEntry](t, &catalog.BindingsQuery{}) {
+		bound, ok := stored.Entry().(*entry.BoundAPIGateway)
+		if !ok || len(bound.Guarded) == 0 {
+			continue
+		}
+		for _, i := range t.health(bound.Name) {
+			_, closed := bound.ForConsul(i.Node.Meta["consul-version"])
+			for _, l := range closed {
+				t.add("Gateway", bound.Name, fmt.Sprintf("its listener %s closes on %s, because %s: "+
+					"upgrade or replace that agent, or remove the setting", l.Name, i.Node.Node, l.WhyClosed()))
+			}
 		}
 	}
 }

@@ -251,3 +251,18 @@ func TestTrafficOfNativeServices(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, found)
 }
+
+func TestTrafficOfAPIGateways(t *testing.T) {
+	t.Parallel()
+	gateway := func(tls string) string {
+		return of("api-gateway", "edge", `"TLS":{`+tls+`},"Listeners":[{"Name":"l","Port":1,"Protocol":"http"}]`)
+	}
+	host := func(version string) *catalog.Register {
+		r := instance(catalog.NodeService{Kind: catalog.KindAPIGateway, Service: "edge"})
+		r.NodeMeta = map[string]string{"consul-version": version}
+		return r
+	}
+	const tuned = `"Enabled":true,"TLSMinVersion":"TLSv1_2"`
+	difference{list{gateway(`"Enabled":true`)}, "these listeners encrypt: l", list{gateway(tuned)}}.check(t, false)
+	difference{list{gateway(tuned), host("1.22.7")}, "its listener l closes on n1", list{host("2.0.3")}}.check(t, false)
+}

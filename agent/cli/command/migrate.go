@@ -5,7 +5,6 @@ import (
 	"flag"
 	"maps"
 	"slices"
-	"strings"
 
 	"concord/agent/cli/client"
 	"concord/agent/cli/doctor"
@@ -33,14 +32,15 @@ func newMigrationCheck(fs *flag.FlagSet) *migrationCheck {
 	m.at.Flags(fs)
 	fs.Var(&m.agentArgs, "agent-arg", "Argument of the Consul agent on this host, such as -config-dir=/etc/consul.d, to "+
 		"find settings that Concord reads differently. Give it once for each argument.")
-	fs.Var(&m.accepted, "accept", "Name of a problem to report as a note only. May be given more than once.")
+	fs.Var(&m.accepted, "accept", "Name of a problem to report as a note only. For one that lists records, NAME=KIND "+
+		"accepts only a kind, and NAME=KIND/RECORD only one record. May be given more than once.")
 	return m
 }
 
 func (m *migrationCheck) validate() error {
 	for _, name := range m.accepted {
-		if !slices.Contains(migrate.Problems(), name) {
-			return badUsage("-accept %s: the problems are %s", name, strings.Join(migrate.Problems(), ", "))
+		if err := migrate.CheckAccepted(name); err != nil {
+			return badUsage("-accept %s: %v", name, err)
 		}
 	}
 	return nil

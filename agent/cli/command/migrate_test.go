@@ -47,6 +47,10 @@ func TestLossesAreNamedBeforeTheMigration(t *testing.T) {
 		{"migrate check", "", 2},
 		{"migrate check", "-accept=left-out -accept=unusable", 2},
 		{"migrate check", "-accept=left-out -accept=unusable -accept=mesh-write", 0},
+		{"migrate check", "-accept=left-out=ConfigEntry -accept=unusable -accept=mesh-write", 2},
+		{"migrate check", "-accept=left-out=ConfigEntry -accept=left-out=PeeringWrite/other -accept=unusable " +
+			"-accept=mesh-write=Proxy/raw-proxy", 0},
+		{"migrate check", "-accept=left-out -accept=unusable -accept=mesh-write=Proxy/raw", 2},
 		{"snapshot inspect", file, 0},
 		{"snapshot restore", "-strict " + file, 2},
 	} {
@@ -60,9 +64,11 @@ func TestLossesAreNamedBeforeTheMigration(t *testing.T) {
 		require.Regexp(t, `(?m)^ *1 DiscoveryChain:$`, out, "%s lists the records on lines of their own", c.verb)
 		require.Equal(t, c.verb == "migrate check", strings.Contains(out, "auto_config: host."))
 	}
-	code, out := do("migrate check", at, "-accept=typo")
-	require.Equal(t, 1, code, out)
-	code, out = do("migrate check", consul("full.snap"))
+	for _, wrong := range []string{"typo", "left-out=", "federation=dc2"} {
+		code, out := do("migrate check", at, "-accept="+wrong)
+		require.Equal(t, 1, code, out)
+	}
+	code, out := do("migrate check", consul("full.snap"))
 	require.Zero(t, code, out)
 	require.Contains(t, out, "-agent-arg")
 	withArgs := []string{consul("full.snap"), "-agent-arg=-dev", `-agent-arg=-hcl=acl_replication_token = "hush"`}

@@ -68,13 +68,14 @@ func sound(t *testing.T, name string, changes ...string) fake {
 		"/v1/agent/self": `{"Config":{"NodeName":"` + name + `","Datacenter":"dc1","Server":true},"DebugConfig":{
 			"ACLsEnabled":true,"ACLResolverSettings":{"ACLDefaultPolicy":"deny"},"AdvertiseAddrLAN":"10.0.0.1",
 			"ClientAddrs":["10.0.0.1"]},"Stats":{"serf_lan":{"encrypted":"true"}}}`,
-		"/v1/catalog/services":        `{}`,
-		"/v1/catalog/service/web":     `[{"ServiceAddress":"::1"},{"Node":"a","ServiceID":"w","ServiceAddress":"10.0.0.5:80"}]`,
-		"/v1/catalog/datacenters":     `["dc1","dc2"]`,
-		"/v1/status/leader?dc=dc2":    `"10.2.0.1:8300"`,
-		"/v1/peerings":                `[{"Name":"east","State":"ACTIVE"},{"Name":"new","State":"PENDING"}]`,
-		"/v1/exported-services":       `[{"Service":"api"},{"Service":"db"}]`,
-		"/v1/config/service-resolver": `[{"Name":"api"}]`,
+		"/v1/config/bound-api-gateway": `[]`,
+		"/v1/catalog/services":         `{}`,
+		"/v1/catalog/service/web":      `[{"ServiceAddress":"::1"},{"Node":"a","ServiceID":"w","ServiceAddress":"10.0.0.5:80"}]`,
+		"/v1/catalog/datacenters":      `["dc1","dc2"]`,
+		"/v1/status/leader?dc=dc2":     `"10.2.0.1:8300"`,
+		"/v1/peerings":                 `[{"Name":"east","State":"ACTIVE"},{"Name":"new","State":"PENDING"}]`,
+		"/v1/exported-services":        `[{"Service":"api"},{"Service":"db"}]`,
+		"/v1/config/service-resolver":  `[{"Name":"api"}]`,
 		"/v1/discovery-chain/api": `{"Chain":{"Datacenter":"dc1","StartNode":"r","Nodes":{"r":{"Resolver":{"Target":"t"}}},
 			"Targets":{"t":{"Service":"next","Datacenter":"dc1"}}}}`,
 		"/v1/acl/replication": `{"SourceDatacenter":"dc0","LastSuccess":"` + at + `","LastError":"2019-01-01T00:00:00Z",
@@ -333,6 +334,11 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{`, `"Stats":{"agent":{"checks_taken":"web has lost it"},`),
 		"service-address-invalid": one(`The instance "w" of the service web on a has the address "10.0.0.5:80"`,
 			"/v1/catalog/services", `{}`, `{"web":[]}`),
+		"listener-closed": one("The listener new of the gateway web is closed on a, because its settings need Consul 2.1",
+			"/v1/config/bound-api-gateway", `[]`, `[{"Name":"web","Guarded":[{"Name":"tls","KnownSince":"2.0"},
+			{"Name":"new","KnownSince":"2.1"}]}]`, members, `[`, `[{"Name":"a","Status":1,"Tags":{"agent":"consul","build":"2.0.3"}},`,
+			members, `"id":"a"`, `"id":"a","consul_agents":"1"`, members, `"id":"b"`, `"id":"b","consul_agents":"1"`,
+			members, `"id":"c"`, `"id":"c","consul_agents":"1"`),
 		"dns-token-denied": one("DNS at a finds no service: it uses the dns token, which may read no node.", "/v1/agent/self",
 			`"Stats":{`, `"Stats":{"agent":{"dns_token":"the dns token, which may read no node"},`),
 		"token-weak": one("a denies this token access to /v1/agent/members, so the diagnosis is incomplete.",
@@ -365,6 +371,9 @@ func TestCluster(t *testing.T) {
 		stays := slices.ContainsFunc(WithoutServices(t.Context(), agents), func(f Finding) bool { return f.Name == r.name })
 		require.Equal(t, !slices.Contains(aboutServices, r.name) && r.name != "node-failing", stays, r.name)
 		delete(found, r.name)
+		if r.name == "listener-closed" { // only such agents close one
+			delete(found, "consul-agents")
+		}
 		if r.name != "views-differ" { // a failed server is a finding of its own
 			delete(found, "server-failed")
 			require.Empty(t, found, "%s leads to more findings", r.name)

@@ -305,6 +305,7 @@ var rules = []rule{
 		"Pass a token with operator:read, agent:read, node:read, service:read and keyring:read in -token."},
 	takenCheckRule,
 	unusableAddressRule,
+	closedListenerRule,
 	refusedWritesRule,
 	keysFullRule,
 	serviceTokenRule,
@@ -346,7 +347,9 @@ var rules = []rule{
 	unfinishedRule,
 	borderRule,
 	{"consul-agents", Note, "Consul client agents use the cluster.", first(consulAgents), nil,
-		"No action is needed. You can replace them with Concord agents one at a time."},
+		"Replace them with Concord agents one at a time. Until then, those with services in the mesh give out private " +
+			`keys without a token, unless they have http_config.block_endpoints = ["/v1/agent/connect/ca/leaf"]. ` +
+			"Native services and the built-in proxy need that endpoint, so replace their agents first."},
 	inMemoryRule,
 	{"single-server", Note, "The cluster has one server.", first(singleServer), nil,
 		"Run three servers to tolerate the failure of one."},

@@ -20,14 +20,14 @@ const verdicts = "/v1/internal/ui/health"
 var aboutServices = []string{"service-down", "service-unknown", "service-degraded", "service-flapping", "service-lost",
 	"maintenance", "services-unchecked", "service-token-denied", "agents-denied", "export-incomplete",
 	"proxy-rejects", "peer-routes-ignored", "gateway-certificate-ends", "dns-token-denied", "check-taken",
-	"service-address-invalid"}
+	"service-address-invalid", "listener-closed"}
 
 // services has the verdict on each datacenter of the agents that were asked.
 type services struct {
 	judged    []judged
 	unchecked []string
 
-	misaddressed []string
+	misaddressed, closed []string
 }
 
 type judged struct {
@@ -79,6 +79,7 @@ func (s *services) checkOne(ctx context.Context, agents map[string]API, views []
 					fmt.Sprintf("The services%s were not fully checked. %s", in, strings.Join(j.Unseen, " ")))
 			}
 			s.checkAddresses(ctx, agents[v.address], in)
+			s.checkGateways(ctx, agents[v.address], v, in)
 			return
 		case errors.Is(err, errNoRoute):
 			why = v.name() + " lacks that check"

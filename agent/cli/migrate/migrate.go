@@ -1,5 +1,5 @@
 // Package migrate looks at a running Consul, and says what a migration to Concord would lose or break. It only reads.
-// Each thing that it can find is a row in rules.
+// Each thing that it can find is a row in losses or rules.
 package migrate
 
 import (
@@ -41,6 +41,7 @@ type agent struct {
 		ACLTokenReplication                bool
 		ConnectCAConfig                    map[string]any
 		DefaultIntentionPolicy             string
+		HTTPBlockEndpoints                 []string
 	}
 	Stats map[string]map[string]string
 }
@@ -56,6 +57,7 @@ type datacenter struct {
 	ca         *authority.Settings // nil: the mesh CA is not in Vault
 	traffic    archive.Faults      // records with which calls may stop
 	introduced []string            // nodes with auto_config
+	inMesh     []string            // nodes with an agent, and with a proxy or a native service
 	bytes      int64
 	// save and load are how long it took to get the snapshot, and to read it into a store.
 	save, load time.Duration
@@ -154,31 +156,35 @@ func (d *datacenter) rehearse(ctx context.Context, api API) error {
 			d.introduced = append(d.introduced, t.NodeIdentities[0].NodeName)
 		}
 	}
-	return d.readCA(state)
+	return errors.Join(d.readCA(state), d.readMesh(state))
 }
 
-func (d *datacenter) findings(accepted []string) []doctor.Finding {
-	var problems, notes []doctor.Finding
+// readMesh notes the hosts whose agents have the certificates of services.
+func (d *datacenter) readMesh(state *archive.State) error {
+	v, err := state.Read(&catalog.InstancesQuery{})
+	all, _ := v.([]*catalog.ServiceNode)
+	for _, i := range all {
+		if _, ofAgent := i.NodeMeta["consul-network-segment"]; ofAgent && (i.ServiceKind != "" || i.ServiceConnect.Native) {
+			d.inMesh = append(d.inMesh, i.Node)
+		}
+	}
+	return err
+}
+
+func (d *datacenter) findings(accepted []string) (found []doctor.Finding) {
+	for _, l := range losses {
+		found = append(found, l.findings(d.survey, accepted)...)
+	}
 	for _, r := range rules {
 		f := doctor.Finding{Name: r.name, Severity: r.severity, What: r.find(d), Remedy: r.remedy, Lines: true}
-		switch {
-		case f.What == "":
-		case f.Severity == doctor.Problem && !slices.Contains(accepted, f.Name):
-			problems = append(problems, f)
-		default:
+		if slices.Contains(accepted, f.Name) {
 			f.Severity = doctor.Note
-			notes = append(notes, f)
+		}
+		if f.What != "" {
+			found = append(found, f)
 		}
 	}
-	return append(problems, notes...)
-}
-
-// Problems are the names of all findings that stop a migration.
-func Problems() (names []string) {
-	for _, r := range rules {
-		if r.severity == doctor.Problem {
-			names = append(names, r.name)
-		}
-	}
-	return names
+	isNote := func(f doctor.Finding) bool { return f.Severity == doctor.Note }
+	return append(slices.DeleteFunc(slices.Clone(found), isNote),
+		slices.DeleteFunc(found, func(f doctor.Finding) bool { return !isNote(f) })...)
 }

@@ -135,3 +135,14 @@ func TestNoVerdictWithoutAnswers(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestAgentsThatCacheKeys(t *testing.T) {
+	t.Parallel()
+	d := &datacenter{agents: make([]agent, 2), inMesh: []string{"server", "open", "blocks", "unasked"}}
+	d.raft.Servers = []server{{Node: "server"}}
+	d.agents[0].Config.NodeName, d.agents[0].DebugConfig.HTTPBlockEndpoints = "open", []string{leafPath + "/db"}
+	d.agents[1].Config.NodeName, d.agents[1].DebugConfig.HTTPBlockEndpoints = "blocks", []string{"/v1/agent/connect"}
+	require.Empty(t, cachingAgents(d), "without ACLs, anybody gets a key")
+	d.agents[0].DebugConfig.ACLsEnabled = true
+	require.Contains(t, cachingAgents(d), ": open, unasked.")
+}

@@ -24,16 +24,8 @@ type rule struct {
 var rules = []rule{
 	{"enterprise", doctor.Problem, enterprise,
 		"Concord has no namespaces, partitions, segments, redundancy zones or read replicas. Go on only if you use none."},
-	{"left-out", doctor.Problem, func(d *datacenter) string { return list("would be left out", d.survey.Missing) },
-		"Correct or delete them in Consul. Peerings end: establish them again once both clusters run Concord."},
-	{"unusable", doctor.Problem, func(d *datacenter) string { return list("would not work", d.survey.Unusable) },
-		"Correct or replace them in Consul. A discovery chain may only lack an entry that is left out."},
-	{"mesh-write", doctor.Problem,
-		func(d *datacenter) string { return list("would need another permission", d.survey.Guarded) },
-		"Give mesh:write to the tokens that register these proxies. Running instances stay, but new ones would not " +
-			"reach the catalog."},
 	{"vault-login", doctor.Problem, refusedLogin,
-		"Write the auth_method into connect.ca_config on each server, and check again with -agent-arg."},
+		"Set token_dirs, or write the auth_method into connect.ca_config, on each server. Check again with -agent-arg."},
 	{"federation", doctor.Problem, federation,
 		"Concord does not federate with Consul. Between datacenters that run different programs, requests and " +
 			"replication fail: a deleted token or a new intention does not reach the others. Migrate all in one window."},
@@ -52,6 +44,9 @@ var rules = []rule{
 	{"traffic-may-stop", doctor.Note, func(d *datacenter) string { return list("may stop traffic", d.traffic) },
 		"Concord treats them differently than Consul. Decide about each line before you migrate, although the exit " +
 			"code does not depend on them."},
+	{"cached-keys", doctor.Note, cachingAgents,
+		`Set http_config.block_endpoints = ["` + leafPath + `"] at Consul's agents, and restart them. Envoy does not need ` +
+			"that endpoint. Native services and the built-in proxy do, so switch their hosts to Concord's agent first."},
 	{"server-exposed", doctor.Note, exposedServers,
 		"Concord starts them with initial.snap. But it bootstraps no empty cluster, and refuses 'operator upgrade finish', " +
 			"until you " + node.ExposedRemedy + ". Consul does not know that key."},
@@ -168,6 +163,27 @@ func leavingServers(d *datacenter) string {
 func exposedServers(d *datacenter) string {
 	return named("At %s, "+node.ExposedCause+".", d.asked(func(a *agent) bool {
 		return a.Config.Server && a.DebugConfig.Exposed(a.Stats)
+	}))
+}
+
+// leafPath is where Consul's agent serves a certificate and its key from its cache, without a look at the token.
+const leafPath = "/v1/agent/connect/ca/leaf"
+
+func cachingAgents(d *datacenter) string {
+	if !d.best().DebugConfig.ACLsEnabled {
+		return ""
+	}
+	safe := d.asked(func(a *agent) bool {
+		return slices.ContainsFunc(a.DebugConfig.HTTPBlockEndpoints, func(blocked string) bool {
+			return strings.HasPrefix(leafPath+"/", blocked)
+		})
+	})
+	for _, s := range d.raft.Servers { // they run Concord first
+		safe = append(safe, s.Node)
+	}
+	return named("Until they are replaced, Consul's agents may give the private keys of their services to callers "+
+		"without a token: %s.", slices.DeleteFunc(slices.Clone(d.inMesh), func(node string) bool {
+		return slices.Contains(safe, node)
 	}))
 }
 

@@ -12,6 +12,7 @@ type settings struct {
 	known       bool
 	differences []string
 	ca          map[string]any // connect.ca_config
+	tokenDirs   string
 }
 
 func (s *settings) read(agentArgs []string) (err error) {
@@ -21,7 +22,7 @@ func (s *settings) read(agentArgs []string) (err error) {
 	if s.differences, err = config.Differences(agentArgs); err != nil {
 		return fmt.Errorf("no agent would start with these arguments; give each one of Consul's with -agent-arg: %w", err)
 	}
-	s.ca, err = config.CASettings(agentArgs)
+	s.ca, s.tokenDirs, err = config.CASettings(agentArgs)
 	return err
 }
 

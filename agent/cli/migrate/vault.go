@@ -23,9 +23,9 @@ func refusedLogin(d *datacenter) string {
 	}
 	own := d.settings.ca
 	if !d.settings.known {
-		own = d.best().DebugConfig.ConnectCAConfig
+		own = d.best().DebugConfig.ConnectCAConfig // Consul hides its token_dirs
 	}
-	if err := d.ca.CheckLogin(own); err != nil {
+	if err := d.ca.CheckLogin(own, d.settings.tokenDirs); err != nil {
 		return escape.Controls("The mesh CA could not log in to Vault, so it would not sign: "+err.Error()+".", "")
 	}
 	return ""

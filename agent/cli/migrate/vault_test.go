@@ -52,6 +52,14 @@ func TestVaultSettings(t *testing.T) {
 	problems, _ = check(t, nil, withVault{healthy("a", consul{self: named}), "approle", "/etc/role"})
 	require.Empty(t, problems)
 
+	for dirs, allows := range map[string]bool{"/srv, /etc": true, "/etc/role2": false} {
+		for file, allowed := range map[string]bool{"/etc/role": allows, "/run/secrets/role": false} {
+			found, err := Check(t.Context(), []API{withVault{healthy("a", nil), "approle", file}}, nil, "-dev", "-token-dirs="+dirs)
+			require.NoError(t, err)
+			require.Equal(t, allowed, found[0].Name != "vault-login", "%s with %s", file, dirs)
+		}
+	}
+
 	file := filepath.Join(t.TempDir(), "consul.hcl")
 	require.NoError(t, os.WriteFile(file, []byte(`server = true, data_dir = "/d", bind_addr = "10.0.0.1"
 		connect { ca_config { auth_method { type = "approle", params { role_id_file_path = "/etc/role" } } } }`), 0o600))

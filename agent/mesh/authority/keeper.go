@@ -47,6 +47,8 @@ type Config struct {
 	// Provider and Settings are those of a new cluster, as its configuration has them.
 	Provider string
 	Settings map[string]any
+	// TokenDirs is the key token_dirs.
+	TokenDirs string
 
 	// Leads tells whether this server leads. Token is the fingerprint of the token for the primary datacenter.
 	Leads func() bool

@@ -55,7 +55,7 @@ func (k *Keeper) provider(s *Settings) (provider, error) {
 	if s.Vault == nil {
 		return &builtIn{s}, nil
 	}
-	client, err := vault.New(k.cfg.Network, *s.Vault, loginFiles(k.cfg.Settings))
+	client, err := vault.New(k.cfg.Network, *s.Vault, loginFiles(k.cfg.Settings, k.cfg.TokenDirs))
 	if err != nil {
 		return nil, err
 	}

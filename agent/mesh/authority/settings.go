@@ -113,21 +113,26 @@ func ParseSettings(provider string, text catalog.Settings) (s Settings, unknown 
 	return s, unknown, s.check()
 }
 
-// loginFiles are those that the settings in a server's own configuration name for logins at Vault.
-func loginFiles(written map[string]any) []string {
-	var own vault.Config
-	if _, err := fill(written, &own); err != nil || own.AuthMethod == nil {
-		return nil
+// loginFiles are those that a server's own configuration allows for logins at Vault.
+func loginFiles(written map[string]any, tokenDirs string) (allowed vault.Allowed) {
+	for dir := range strings.SplitSeq(tokenDirs, ",") {
+		if dir = strings.TrimSpace(dir); dir != "" {
+			allowed.Folders = append(allowed.Folders, dir)
+		}
 	}
-	return own.AuthMethod.Files()
+	var own vault.Config
+	if _, err := fill(written, &own); err == nil && own.AuthMethod != nil {
+		allowed.Files = own.AuthMethod.Files()
+	}
+	return allowed
 }
 
 // CheckLogin tells why a server whose own configuration has these settings would refuse to log in at Vault.
-func (s *Settings) CheckLogin(own map[string]any) error {
+func (s *Settings) CheckLogin(own map[string]any, tokenDirs string) error {
 	if s.Vault == nil || s.Vault.AuthMethod == nil {
 		return nil
 	}
-	return s.Vault.AuthMethod.CheckFiles(loginFiles(own))
+	return s.Vault.AuthMethod.CheckFiles(loginFiles(own, tokenDirs))
 }
 
 // fill fills in a struct, and returns the names that it does not have.

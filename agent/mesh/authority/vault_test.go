@@ -304,7 +304,7 @@ func TestVaultRenewsToken(t *testing.T) {
 	f, address := startFakeVault(t)
 	f.tokens["short"] = 1
 	client, err := vault.New(nil, vault.Config{Address: address, Token: "short", RootPKIPath: "a",
-		IntermediatePKIPath: "b"}, nil)
+		IntermediatePKIPath: "b"}, vault.Allowed{})
 	require.NoError(t, err)
 	renewed := func() int {
 		f.mu.Lock()

@@ -3,6 +3,7 @@ package archive
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"concord/internal/text/escape"
@@ -32,6 +33,11 @@ func (all *Faults) Add(kind, title string, why error) {
 	if f.Count++; len(f.Records) < maxNamed {
 		f.Records = append(f.Records, escape.Controls(strings.TrimSpace(title+": "+why.Error()), ""))
 	}
+}
+
+// Titled tells whether one of Faulty.Records is about the record with a name, or about one that has only that ID.
+func Titled(record, name string) bool {
+	return name != "" && (strings.HasPrefix(record, strconv.Quote(name)) || strings.HasPrefix(record, name+": "))
 }
 
 func (f Faulty) String() string {

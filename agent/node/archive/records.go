@@ -60,7 +60,7 @@ const (
 	kindPeering     = 35
 )
 
-// kinds are the records that Consul 1.8 to 1.22 write, by their numbers, with the names that `snapshot inspect` shows.
+// kinds are the records that Consul 1.8 to 2.1 write, by their numbers, with the names that `snapshot inspect` shows.
 var kinds = map[byte]kind{
 	kindRegister:    {"Register", takeRegistration},
 	kindKV:          {"KVS", takeEntry},
@@ -92,6 +92,7 @@ var kinds = map[byte]kind{
 	38:              {"PeeringTrustBundleWrite", ignore}, // these two go with their peering, which is named
 	40:              {"PeeringSecretsWrite", ignore},
 	42:              {"ResourceOperation", nil},
+	45:              {"FeatureGate", ignore}, // each leader writes it, for features that Concord lacks
 }
 
 // Kind is the name of the record's kind.

@@ -52,7 +52,8 @@ func locate(name string, folders, own []string) (folder, inner string, err error
 		}
 	}
 	return "", "", fmt.Errorf("the file %s is neither below %s nor named in connect.ca_config of this server's own "+
-		"configuration: move it, or write the AuthMethod there too, on each server", name, strings.Join(folders, " or "))
+		"configuration: move it, list its directory in token_dirs, or write the AuthMethod there too, on each server",
+		name, strings.Join(folders, " or "))
 }
 
 func readFile(name string) (string, error) { return content(os.OpenFile(name, look, 0)) }

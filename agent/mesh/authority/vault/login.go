@@ -17,7 +17,16 @@ type login struct {
 	secrets []secret
 }
 
-func (l login) folders() []string {
+// Allowed is what a server's own configuration lets logins read.
+type Allowed struct {
+	Files   []string
+	Folders []string // in place of the given ones
+}
+
+func (l login) folders(own Allowed) []string {
+	if len(own.Folders) > 0 {
+		return own.Folders
+	}
 	return []string{filepath.Join(given[0], l.folder), filepath.Join(given[1], l.folder)}
 }
 
@@ -55,13 +64,12 @@ func (m *AuthMethod) Files() (out []string) {
 	return out
 }
 
-// CheckFiles tells why a server would refuse to read a file for a login. It opens none. own are the files that the
-// server's configuration names.
-func (m *AuthMethod) CheckFiles(own []string) error {
+// CheckFiles tells why a server would refuse to read a file for a login. It opens none.
+func (m *AuthMethod) CheckFiles(own Allowed) error {
 	way := logins[m.Type]
 	for _, s := range way.secrets {
 		if file := m.text(s.file); file != "" && m.text(s.name) == "" {
-			if _, _, err := locate(filepath.Clean(file), way.folders(), own); err != nil {
+			if _, _, err := locate(filepath.Clean(file), way.folders(own), own.Files); err != nil {
 				return fmt.Errorf("Vault auth method %s: %w", m.Type, err)
 			}
 		}
@@ -69,15 +77,15 @@ func (m *AuthMethod) CheckFiles(own []string) error {
 	return nil
 }
 
-// body is what a login sends. own are the files that the server's configuration names.
-func (m *AuthMethod) body(own []string) (map[string]any, error) {
+// body is what a login sends.
+func (m *AuthMethod) body(own Allowed) (map[string]any, error) {
 	out := map[string]any{}
 	way := logins[m.Type]
 	for _, s := range way.secrets {
 		value, file := m.text(s.name), cmp.Or(m.text(s.file), s.usual)
 		if value == "" && file != "" {
 			var err error
-			if value, err = readSecret(file, way.folders(), own); err != nil {
+			if value, err = readSecret(file, way.folders(own), own.Files); err != nil {
 				return nil, fmt.Errorf("Vault auth method %s: %w", m.Type, err)
 			}
 		}

@@ -25,7 +25,7 @@ type Client struct {
 	Consul func(context.Context) Consul
 
 	cfg   Config
-	files []string // see New
+	files Allowed
 	http  *http.Client
 
 	role    atomic.Value // string: see Probe
@@ -44,8 +44,8 @@ const (
 	maxConns  = 16
 )
 
-// New returns a client. It does not connect yet. files are those that the server's own configuration names for logins.
-func New(n network.Network, c Config, files []string) (*Client, error) {
+// New returns a client. It does not connect yet.
+func New(n network.Network, c Config, files Allowed) (*Client, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
 	}
