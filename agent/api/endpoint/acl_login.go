@@ -26,7 +26,7 @@ func listAuthMethods(q *request) (any, error) {
 	out := []catalog.AuthMethod{}
 	for _, m := range list.([]*catalog.AuthMethod) {
 		short := *m
-		short.Config, short.TokenNameFormat = "", "" // as in Consul
+		short.Config = "" // as in Consul
 		out = append(out, short)
 	}
 	return out, nil

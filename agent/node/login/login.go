@@ -216,10 +216,13 @@ func (o *opened) renew(ctx context.Context, name string, s settings, now time.Ti
 	}
 }
 
+// defaultNameFormat is what Consul 2 stores in an auth method that has no TokenNameFormat.
+const defaultNameFormat = "${auth_method_type}-${auth_method_name}"
+
 // describe is the description of a token.
 func describe(m *catalog.AuthMethod, meta map[string]string, names map[string]string) (string, error) {
 	text := catalog.LoginDescription
-	if m.TokenNameFormat != "" {
+	if m.TokenNameFormat != "" && m.TokenNameFormat != defaultNameFormat {
 		all := map[string]string{"auth_method_type": m.Type, "auth_method_name": m.Name}
 		for name, value := range names {
 			all[name] = value

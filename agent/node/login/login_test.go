@@ -324,3 +324,11 @@ func TestKubernetesHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDefaultFormatOfConsulKeepsTheDescription(t *testing.T) {
+	t.Parallel()
+	m := &catalog.AuthMethod{Name: "m", Type: "jwt", TokenNameFormat: "${auth_method_type}-${auth_method_name}"}
+	text, err := describe(m, map[string]string{"pod": "a"}, nil)
+	require.NoError(t, err)
+	require.Equal(t, `token created via login: {"pod":"a"}`, text)
+}
