@@ -248,7 +248,7 @@ func (o *aclOracle) may(c Client, now time.Time) *acl.Authorizer {
 			}
 		}
 		for _, s := range g.ServiceIdentities {
-			all = append(all, acl.ServiceIdentity(s.ServiceName))
+			all = append(all, acl.FindTemplate(acl.ServiceTemplate).Rules(s.ServiceName))
 		}
 	}
 	return acl.NewAuthorizer(c.Open, all...)

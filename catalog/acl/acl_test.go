@@ -77,8 +77,6 @@ func TestBuiltinRules(t *testing.T) {
 		require.Equal(t, template.Schema != "", template.Render("web") != template.Text, template.Name)
 	}
 	require.Nil(t, acl.FindTemplate("builtin/other"))
-	require.Equal(t, acl.FindTemplate("builtin/service").Rules("web"), acl.ServiceIdentity("web"))
-	require.Equal(t, acl.FindTemplate("builtin/node").Rules("n1"), acl.NodeIdentity("n1"))
 }
 
 func TestNamesOfTemplates(t *testing.T) {

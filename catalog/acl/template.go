@@ -109,12 +109,6 @@ const (
 	NodeTemplate    = "builtin/node"
 )
 
-// ServiceIdentity are the rules of an instance of a service and of its sidecar.
-func ServiceIdentity(service string) *Rules { return FindTemplate(ServiceTemplate).Rules(service) }
-
-// NodeIdentity are the rules of an agent.
-func NodeIdentity(node string) *Rules { return FindTemplate(NodeTemplate).Rules(node) }
-
 // all adds a rule for all things of some kinds.
 func (r *Rules) all(l Level, kinds ...Resource) {
 	for _, kind := range kinds {

@@ -106,7 +106,7 @@ func (f *filler) example(name string, t reflect.Type) any {
 	case reflect.TypeFor[time.Time]():
 		return time.Unix(1<<30, int64(f.n)).UTC()
 	case reflect.TypeFor[*acl.Rules]():
-		return acl.ServiceIdentity(fmt.Sprint(name, " ", f.n))
+		return acl.FindTemplate(acl.ServiceTemplate).Rules(fmt.Sprint(name, " ", f.n))
 	}
 	return nil
 }
