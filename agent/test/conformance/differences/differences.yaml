@@ -720,6 +720,13 @@
   reason: they reveal nodes, peers and intentions
   checked: none of the five programs uses these endpoints
 
+- id: default-name-format
+  section: ACLs and login
+  subject: an auth method without a `TokenNameFormat`
+  consul: since 2.0, gets a default format, and the names of its tokens end with a random number
+  concord: has none, and its tokens have the method's name
+  reason: a method reads back as it was written
+
 - id: dns-empty-non-terminal
   section: DNS
   subject: '`consul`, `service.consul`, `10.in-addr.arpa`, `b.node.consul` if DNS may read a node `a.b`, and other empty non-terminals'
@@ -797,6 +804,13 @@
   consul: counts records, and may cut off the address
   concord: counts instances, and sets the TC bit if the records of one do not fit
   reason: a client cannot use CNAMEs without an address
+
+- id: unknown-port-name
+  section: DNS
+  subject: an A question for a named port that the service lacks, also below `.virtual`; the other family of a virtual name
+  consul: the service's addresses; its address as an additional record
+  concord: NXDOMAIN; an empty answer
+  reason: the client would reach another port; no resolver uses that record
 
 - id: foreign-snapshot
   section: Clusters
@@ -1280,6 +1294,13 @@
   consul: '`Bound`'
   concord: not bound
   reason: it gets no requests
+
+- id: weightless-rule
+  section: The service mesh
+  subject: in an `http-route`, a service without a `Weight`; a rule's only service with 0; a rule whose several services all have 0
+  consul: since 2.0, gets no requests beside other services; is served, and keeps the 0; responds with 404
+  concord: has the weight 1; gets the weight 1; responds with 503
+  reason: a route that was written for Consul 1.22 keeps its meaning; the rule matches, but has no service
 
 - id: service-filters
   section: The service mesh

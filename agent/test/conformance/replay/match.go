@@ -28,6 +28,9 @@ func (a *agent) abstract(got *answer, s *step) *answer {
 		}
 		out.Headers[k] = a.abstractText(v)
 	}
+	if got.JSON == nil && got.Text == "" { // no client reads the type of an empty body
+		delete(out.Headers, "Content-Type")
+	}
 	if got.JSON != nil {
 		var v any
 		if json.Unmarshal(got.JSON, &v) == nil {
@@ -111,6 +114,8 @@ func (a *agent) abstractText(s string) string {
 		case len(a.vars[k]) < 5:
 		case strings.HasSuffix(k, "_port"): // not within the fraction of a time or an identifier
 			s = regexp.MustCompile(`\b`+regexp.QuoteMeta(a.vars[k])+`\b`).ReplaceAllString(s, "$${"+k+"}")
+		case k == "version": // not within an address, as 2.0.3 is in 10.2.0.3
+			s = regexp.MustCompile(`(^|[^.\d])`+regexp.QuoteMeta(a.vars[k])).ReplaceAllString(s, "${1}$${version}")
 		default:
 			s = strings.ReplaceAll(s, a.vars[k], "${"+k+"}")
 		}
