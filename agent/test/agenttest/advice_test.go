@@ -57,7 +57,8 @@ var otherTopics = map[string]string{
 	"backups":  "backup-none backup-overdue",
 	"links":    "replication-fails datacenter-unreachable peering-fails export-incomplete peer-routes-ignored",
 	"upgrades": "data-newer versions-mixed upgrade-unfinished server-too-old",
-	"Consul":   "servers-mixed federation-mixed agents-denied agents-unserved agents-unheard consul-agents rehearsal",
+	"Consul": "servers-mixed federation-mixed agents-denied agents-unserved agents-unheard consul-agents rehearsal " +
+		"listener-closed",
 	"load": "writes-refused client-floods client-floods-unnamed client-limited clients-scattered requests-stopped " +
 		"limit-idle idempotency-full",
 	"damage, whose remedies verification_test.go follows": "data-damaged data-unverified",
