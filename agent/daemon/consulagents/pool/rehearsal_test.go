@@ -68,6 +68,9 @@ func TestRehearsalTakesNoAgents(t *testing.T) {
 	}
 	e.awaitServers("the operator has decided", 0, client)
 	e.awaitWeb(client, "the agent is served", 0, client)
+	for _, s := range e.servers {
+		e.await("gossip tells that "+s.Name+" serves", 0, func() bool { return memberAt(first, s.Name).Tags["consul_agents"] != "" })
+	}
 	out, _ = first.Run("doctor")
 	require.NotContains(t, out, "rehearsal")
 }
