@@ -69,6 +69,7 @@ func TestASnapshotIsOutdatedOnceConsulHasHadALeader(t *testing.T) {
 		if err := resume(concord); outdates {
 			require.ErrorIs(t, err, errOutdated, consul)
 			require.NotContains(t, err.Error(), "has all")
+			require.Regexp(t, "directory server .* aside.* it is empty.*Undo all.*begin again", err.Error())
 		} else {
 			require.NoError(t, err, consul)
 		}

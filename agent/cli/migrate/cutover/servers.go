@@ -66,8 +66,9 @@ func (c *cutover) checkStillFenced(ctx context.Context) error {
 	}
 	switch {
 	case c.Outdated:
-		return fmt.Errorf("%w. If Concord runs, save its snapshot and stop it. Undo all that mask-consul has done before "+
-			"you start Consul on the other servers. Then delete %s and each initial.snap, and begin again", errOutdated, c.path())
+		return fmt.Errorf("%w. If Concord has run, save its snapshot, stop it, and move the directory server in each data "+
+			"directory aside. Stop each Consul that has started without its Raft data: it is empty. Undo all that mask-consul "+
+			"has done, and start Consul on all servers. Then delete %s and each initial.snap, and begin again", errOutdated, c.path())
 	case running != nil:
 		return fmt.Errorf("%w. If you went back to Consul on purpose, delete %s and begin again. Otherwise stop it",
 			running, c.path())
@@ -76,6 +77,7 @@ func (c *cutover) checkStillFenced(ctx context.Context) error {
 }
 
 // servesConsul tells whether a server is Consul's and has a leader. One without the marker has formed an empty cluster.
+// One that refuses the token may have either state, so it counts.
 func (c *cutover) servesConsul(ctx context.Context, s Server) bool {
 	ctx, cancel := context.WithTimeout(ctx, responsePatience)
 	defer cancel()
