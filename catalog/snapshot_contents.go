@@ -19,8 +19,9 @@ const (
 // Contents is what a restore would replace.
 type Contents struct {
 	// Data names the first kind of data that the state has, such as "keys"; empty: it has none.
-	Data        string
-	RebuiltFrom []SavedBy
+	Data string
+	// RebuiltFrom has the IDs of the clusters that the state has taken over.
+	RebuiltFrom []string
 }
 
 // ContentsQuery reads *Contents. Only a leader asks it, of its own state.
@@ -40,7 +41,13 @@ func (*ContentsQuery) effort() Effort                { return Light }
 func (*ContentsQuery) redact(s *redactor, v any) any { return s.demand(v, acl.ACL, acl.Write, "") }
 
 func (q *ContentsQuery) run(r *reader) Answer {
-	return Answer{Value: &Contents{Data: q.data(r), RebuiltFrom: r.ledger(0).RebuiltFrom}, Index: 1}
+	contents := &Contents{Data: q.data(r)}
+	for _, from := range r.ledger(0).RebuiltFrom {
+		if !from.Undone {
+			contents.RebuiltFrom = append(contents.RebuiltFrom, from.Cluster)
+		}
+	}
+	return Answer{Value: contents, Index: 1}
 }
 
 func (q *ContentsQuery) data(r *reader) string {

@@ -30,26 +30,42 @@ func lastingRow(k, value []byte) (row, error) {
 type Ledger struct {
 	// Unrecorded is the index of the last restore that has marked no tokens; 0: there was none.
 	Unrecorded uint64
-	// RebuiltFrom has the newest restored snapshot of each cluster that this one took over while it had no data.
-	RebuiltFrom []SavedBy
+	// RebuiltFrom has each cluster that this one took over while it had no data.
+	RebuiltFrom []Rebuild
 	RaftIndex
 }
 
-// SavedBy names a snapshot by the ID of its cluster, and by its index.
-type SavedBy struct {
+// Rebuild names another cluster by its ID, and the newest restored snapshot of it by its index.
+type Rebuild struct {
 	Cluster string
 	Index   uint64
+	// At is the index of the restore that took the cluster over.
+	At uint64
+	// Undone tells that a state from before that restore has come back.
+	Undone bool
 }
 
 // maxRebuiltFrom bounds Ledger.RebuiltFrom.
 const maxRebuiltFrom = 8
 
-func (l *Ledger) noteRebuild(from SavedBy) {
-	if i := slices.IndexFunc(l.RebuiltFrom, func(s SavedBy) bool { return s.Cluster == from.Cluster }); i >= 0 {
-		l.RebuiltFrom[i].Index = max(l.RebuiltFrom[i].Index, from.Index)
+func (l *Ledger) noteRebuild(from Rebuild) {
+	i := slices.IndexFunc(l.RebuiltFrom, func(r Rebuild) bool { return r.Cluster == from.Cluster })
+	if i < 0 {
+		l.RebuiltFrom = append(l.RebuiltFrom[max(0, len(l.RebuiltFrom)+1-maxRebuiltFrom):], from)
 		return
 	}
-	l.RebuiltFrom = append(l.RebuiltFrom[max(0, len(l.RebuiltFrom)+1-maxRebuiltFrom):], from)
+	known := &l.RebuiltFrom[i]
+	known.Index = max(known.Index, from.Index)
+	if known.Undone {
+		known.At, known.Undone = from.At, false
+	}
+}
+
+// noteRewind undoes the rebuilds after an index. Their entries stay, because they prove revocations.
+func (l *Ledger) noteRewind(to uint64) {
+	for i, r := range l.RebuiltFrom {
+		l.RebuiltFrom[i].Undone = r.Undone || to < r.At
+	}
 }
 
 func (l *Ledger) Fields(c *field.Coder) {
@@ -57,9 +73,11 @@ func (l *Ledger) Fields(c *field.Coder) {
 	field.List(c, &l.RebuiltFrom, field.Value)
 }
 
-func (s *SavedBy) Fields(c *field.Coder) {
-	c.String(&s.Cluster)
-	c.Uint64(&s.Index)
+func (r *Rebuild) Fields(c *field.Coder) {
+	c.String(&r.Cluster)
+	c.Uint64(&r.Index)
+	c.Uint64(&r.At)
+	c.Bool(&r.Undone)
 }
 
 // LedgerOf returns the ledger of a state whose last restore had an index.
@@ -79,10 +97,21 @@ func (r *reader) ledger(restored uint64) *Ledger {
 type tokenMark struct {
 	// Dropped tells that a restore has removed the token. Otherwise only a revocation explains its absence.
 	Dropped bool
+	// Foreign tells that the token came with a snapshot that the cluster does not own.
+	Foreign bool
 	RaftIndex
 }
 
-func (m *tokenMark) Fields(c *field.Coder) { c.Bool(&m.Dropped) }
+func (m *tokenMark) Fields(c *field.Coder) {
+	c.Bool(&m.Dropped)
+	c.Rare()
+	c.Bool(&m.Foreign)
+}
+
+func (r *reader) isForeign(fingerprint string) bool {
+	mark := find[tokenMark](r, tokenMarkKey(fingerprint))
+	return mark != nil && mark.Foreign
+}
 
 // Fate is what has become of a token in a cluster.
 type Fate uint8
@@ -127,7 +156,7 @@ func (r *reader) fingerprints() (all []string) {
 }
 
 func (a *applier) markToken(fingerprint string, dropped bool) {
-	a.setRecord(tokenMarkKey(fingerprint), &tokenMark{dropped, a.now()})
+	a.setRecord(tokenMarkKey(fingerprint), &tokenMark{dropped, a.isForeign(fingerprint), a.now()})
 }
 
 // markRevoked corrects the mark of a token that a restore had dropped, and that was created again and is now deleted.
@@ -160,7 +189,11 @@ type Succession struct {
 	// ReviveTokens lets revoked tokens be valid again.
 	ReviveTokens bool
 	// Rebuilds is the snapshot, if it belongs into Ledger.RebuiltFrom.
-	Rebuilds SavedBy
+	Rebuilds Rebuild
+	// Rewinds is the index of the snapshot, if the cluster has saved it.
+	Rewinds uint64
+	// Foreign tells that the cluster does not own the snapshot.
+	Foreign bool
 }
 
 // CarryOver gives the restored state the lasting rows, removes its revoked tokens, and marks all other tokens.
@@ -181,14 +214,20 @@ func (s *Succession) CarryOver(format uint8, txn Txn) error {
 		a.markToken(fingerprint, true)
 	}
 	for _, fingerprint := range a.fingerprints() {
-		a.markToken(fingerprint, false)
-		if t := a.tokenBySecret(fingerprint); t != nil && !s.ReviveTokens && old.fate(fingerprint) == Revoked {
+		fate := old.fate(fingerprint)
+		foreign := old.isForeign(fingerprint) || s.Foreign && fate == Unmarked
+		a.setRecord(tokenMarkKey(fingerprint), &tokenMark{Foreign: foreign, RaftIndex: a.now()})
+		if t := a.tokenBySecret(fingerprint); t != nil && !s.ReviveTokens && fate == Revoked {
 			a.deleteToken(t)
 		}
 	}
 	ledger := old.ledger(s.Former)
-	if ledger.RaftIndex = a.now(); s.Rebuilds.Cluster != "" {
-		ledger.noteRebuild(s.Rebuilds)
+	ledger.RaftIndex = a.now()
+	if s.Rebuilds.Cluster != "" {
+		ledger.noteRebuild(Rebuild{Cluster: s.Rebuilds.Cluster, Index: s.Rebuilds.Index, At: s.Index})
+	}
+	if s.Rewinds != 0 {
+		ledger.noteRewind(s.Rewinds)
 	}
 	a.setRecord(ledgerKey, ledger)
 	return errors.Join(a.err, old.err)

@@ -23,9 +23,7 @@ func (s *server) standing(contents *catalog.Contents) *wire.Standing {
 	if replaced := s.n.identity.Replaces; replaced != "" && replaced != clusterid.Any {
 		st.Formers = append(st.Formers, string(replaced))
 	}
-	for _, saved := range contents.RebuiltFrom {
-		st.Formers = append(st.Formers, saved.Cluster)
-	}
+	st.Formers = append(st.Formers, contents.RebuiltFrom...)
 	return st
 }
 

@@ -46,10 +46,14 @@ type Restore struct {
 	Checked bool
 	// Initial says at the end that the cluster has served nobody yet, so that its state needs no copy.
 	Initial bool
-	// ReviveTokens and Rebuilds count only from catalog.SinceLedger on, which all servers that ignore them are below.
-	// Rebuilds is the index of the archive if the cluster has no data, or was rebuilt from the same cluster before.
+	// ReviveTokens and the fields below count only from catalog.SinceLedger on, which all servers that ignore them are below.
 	ReviveTokens bool
-	Rebuilds     uint64
+	// Rebuilds is the index of the archive if the cluster has no data, or was rebuilt from the same cluster before.
+	Rebuilds uint64
+	// Foreign tells that the archive overwrites the data of a cluster that does not own it.
+	Foreign bool
+	// Rewinds is the index of the archive if the cluster has saved it.
+	Rewinds uint64
 }
 
 // Origin is the cluster that the archive is of; empty: it does not tell.
@@ -78,6 +82,9 @@ func (c *Restore) Fields(f *field.Coder) {
 	f.Bool(&c.Initial)
 	f.Bool(&c.ReviveTokens)
 	f.Uint64(&c.Rebuilds)
+	f.Rare()
+	f.Bool(&c.Foreign)
+	f.Uint64(&c.Rewinds)
 }
 
 // AppendRestore appends an encoded restore command to dst.

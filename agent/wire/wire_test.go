@@ -215,10 +215,10 @@ func wholeResponse(s Response) []byte {
 
 // wholeRestore writes the last fields even if they are empty.
 func wholeRestore(c Restore) []byte {
-	if c.Rebuilds != 0 {
+	if c.Rewinds != 0 {
 		return AppendRestore(nil, &c)
 	}
-	c.Rebuilds = 1
+	c.Rewinds = 1
 	p := AppendRestore(nil, &c)
 	return msgpack.AppendUint(p[:len(p)-1], 0)
 }

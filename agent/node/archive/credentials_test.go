@@ -28,11 +28,9 @@ func (c withID) Do(ctx context.Context, req *wire.Request) *wire.Response {
 		return &wire.Response{Code: wire.Refused, Err: "refused"}
 	}
 	answer, _, _ := c.m.Read(&catalog.ContentsQuery{})
-	standing := &wire.Standing{Cluster: c.id, Data: answer.Value.(*catalog.Contents).Data,
+	contents := answer.Value.(*catalog.Contents)
+	standing := &wire.Standing{Cluster: c.id, Data: contents.Data, Formers: contents.RebuiltFrom,
 		Ledger: c.m.Applied().Newest >= catalog.SinceLedger}
-	for _, from := range answer.Value.(*catalog.Contents).RebuiltFrom {
-		standing.Formers = append(standing.Formers, from.Cluster)
-	}
 	return &wire.Response{Reply: &wire.Reply{Cluster: c.id, Standing: standing}}
 }
 

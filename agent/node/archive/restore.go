@@ -82,8 +82,13 @@ func (r *restore) run(ctx context.Context, s *State) (err error) {
 	}
 	r.needs = s.l.needs
 	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1, Initial: s.Initial, ReviveTokens: s.ReviveTokens}
-	if (s.standing.Data == "" || s.own()) && !s.continued() {
+	switch {
+	case s.continued():
+		end.Rewinds = s.Index
+	case s.standing.Data == "" || s.own():
 		end.Rebuilds = s.Index
+	default:
+		end.Foreign = true
 	}
 	chunks := pipeline{r: r}
 	err = overlap(func(pass func([]byte) error) error {

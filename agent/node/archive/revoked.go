@@ -55,7 +55,7 @@ func (x *exchange) hasHad(t *catalog.Token) bool {
 	if s.continued() { // a cluster that was rolled back has not come as far as its latest snapshot
 		return t.CreateIndex <= x.index && (x.ledger.Unrecorded <= s.Index || t.CreateIndex >= x.keptFrom)
 	}
-	return slices.ContainsFunc(x.ledger.RebuiltFrom, func(from catalog.SavedBy) bool {
+	return slices.ContainsFunc(x.ledger.RebuiltFrom, func(from catalog.Rebuild) bool {
 		return clusterid.ID(from.Cluster).Continues(clusterid.ID(s.Cluster)) && s.Index <= from.Index
 	})
 }

@@ -119,9 +119,10 @@ func (p *progress) end(b store.Batch, l *lineage, e *logged, c wire.Restore, for
 		return refuse("index %d of the archive is too large", c.Index), nil
 	}
 	was, before := l.upper, l.view(b)
-	succession := catalog.Succession{Before: before, Former: l.floor, ReviveTokens: c.ReviveTokens}
+	succession := catalog.Succession{Before: before, Former: l.floor, ReviveTokens: c.ReviveTokens, Rewinds: c.Rewinds,
+		Foreign: c.Foreign}
 	if c.Rebuilds != 0 {
-		succession.Rebuilds = catalog.SavedBy{Cluster: c.Origin(), Index: c.Rebuilds}
+		succession.Rebuilds = catalog.Rebuild{Cluster: c.Origin(), Index: c.Rebuilds}
 	}
 	if l.index(raftIndex) <= c.Index {
 		l.offset = c.Index + 1 - raftIndex

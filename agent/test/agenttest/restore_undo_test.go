@@ -99,6 +99,37 @@ func TestOnlyDataProtectsAClusterFromAForeignSnapshot(t *testing.T) {
 	}
 }
 
+func TestAClusterThatTakesARebuildBackOwnsNoneOfItsSnapshots(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		back func(restored, before, after string) []string
+		owns bool
+	}{
+		"an undo": {back: func(restored, _, _ string) []string {
+			return []string{"snapshot", "undo", undoCommand.FindStringSubmatch(restored)[1]}
+		}},
+		"an earlier backup": {back: func(_, before, _ string) []string { return []string{"snapshot", "restore", before} }},
+		"a later backup":    {func(_, _, after string) []string { return []string{"snapshot", "restore", after} }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				file, cluster := stagingBackup(w, false), w.NewCluster(Spec{Servers: 1})
+				a := cluster.Servers[0]
+				a.Start() // without the load of package busy, which is data
+				w.await("the cluster", cluster.Ready)
+				before := a.backUp()
+				restored := a.run("snapshot", "restore", file)
+				a.run(c.back(restored, before, a.backUp())...)
+				a.Put("/v1/kv/orders", "")
+				out, code := a.CLI("snapshot", "restore", file)
+				require.Equal(w, c.owns, code == 0, out)
+				require.Equal(w, c.owns, a.Try("GET", "/v1/kv/orders", "").Status == 404)
+			})
+		})
+	}
+}
+
 // An agent of concord.7 does not compare the clusters, so the leader does.
 func TestTheLeaderRefusesAnUncheckedForeignSnapshot(t *testing.T) {
 	withServer(t, "", func(w *World, a *Agent) {
@@ -157,6 +188,47 @@ func TestAnExpiringTokenUndoesARestoreWithoutAStranger(t *testing.T) {
 		a.run("snapshot", "undo", undoCommand.FindStringSubmatch(out)[1])
 		require.Equal(w, []int{200, 403}, []int{status(lasting.SecretID), status(stranger.SecretID)})
 	})
+}
+
+func TestAnExpiringTokenKeepsAStrangerOnlyAsTheLastManager(t *testing.T) {
+	busy.Excuse(t, "it deletes the token of the load")
+	t.Parallel()
+	for name, c := range map[string]struct {
+		wrongRestores int
+		deletesOwn    bool
+		want          []int
+	}{
+		"one wrong restore":     {1, false, []int{200, 403}},
+		"two wrong restores":    {2, false, []int{200, 403}},
+		"no manager of its own": {1, true, []int{403, 200}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				const manages = `"Policies":[{"Name":"global-management"}]}`
+				staging := w.Cluster(Spec{Servers: 1, ACL: true, Datacenter: "staging"}).Servers[0]
+				stranger, shared := staging.create("/v1/acl/token", `{`+manages), get[catalog.Token](staging, "/v1/acl/token/self")
+				staging.Token = stranger.SecretID
+				staging.run("acl", "token", "delete", "-accessor-id="+shared.AccessorID) // both clusters begin with its secret
+				a := w.Cluster(Spec{Servers: 1, ACL: true}).Servers[0]
+				file, first := a.backUp(), get[catalog.Token](a, "/v1/acl/token/self")
+				own := a.create("/v1/acl/token", `{`+manages)
+				a.Token = a.create("/v1/acl/token", `{"ExpirationTTL":"5m",`+manages).SecretID
+				a.run("acl", "token", "delete", "-accessor-id="+first.AccessorID)
+				for range c.wrongRestores {
+					a.run("snapshot", "restore", a.overwriteFlag(), staging.backUp())
+				}
+				if c.deletesOwn {
+					a.run("acl", "token", "delete", "-accessor-id="+own.AccessorID)
+				}
+				a.run("snapshot", "restore", file)
+				status := func(secret string) int {
+					return a.Do(time.Minute, "GET", "/v1/acl/tokens", "", "X-Consul-Token", secret).Status
+				}
+				require.Equal(w, c.want, []int{status(own.SecretID), status(stranger.SecretID)})
+			})
+		})
+	}
 }
 
 func TestADryRunListsTheChanges(t *testing.T) {

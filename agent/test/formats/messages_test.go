@@ -51,7 +51,8 @@ func TestCommands(t *testing.T) {
 	check(t, "messages/restore.txt", wire.AppendRestore, wire.DecodeRestore, map[string]*wire.Restore{
 		"chunk":   {Step: wire.RestoreChunk, ID: "id", Seq: 2, Data: []byte("records")},
 		"end":     {Step: wire.RestoreEnd, ID: "id", Seq: 3, Checksum: 1 << 31, Index: 300},
-		"decided": {Step: wire.RestoreEnd, ID: "id", Checked: true, Initial: true, ReviveTokens: true, Rebuilds: 200}})
+		"decided": {Step: wire.RestoreEnd, ID: "id", Checked: true, Initial: true, ReviveTokens: true, Rebuilds: 200},
+		"related": {Step: wire.RestoreEnd, ID: "id", Foreign: true, Rewinds: 200}})
 }
 
 // numberedSince is how many examples of commands were there before fields got numbers.
