@@ -108,6 +108,13 @@ func (m *tokenMark) Fields(c *field.Coder) {
 	c.Bool(&m.Foreign)
 }
 
+// WithoutForeign leaves out the tokens that came into a cluster with a snapshot that it does not own.
+func WithoutForeign(view View, tokens []*Token) ([]*Token, error) {
+	r := reader{view: view}
+	own := slices.DeleteFunc(slices.Clone(tokens), func(t *Token) bool { return r.isForeign(Fingerprint(t.SecretID)) })
+	return own, r.err
+}
+
 func (r *reader) isForeign(fingerprint string) bool {
 	mark := find[tokenMark](r, tokenMarkKey(fingerprint))
 	return mark != nil && mark.Foreign
@@ -215,7 +222,7 @@ func (s *Succession) CarryOver(format uint8, txn Txn) error {
 	}
 	for _, fingerprint := range a.fingerprints() {
 		fate := old.fate(fingerprint)
-		foreign := old.isForeign(fingerprint) || s.Foreign && fate == Unmarked
+		foreign := old.isForeign(fingerprint) || s.Foreign && fate != Present
 		a.setRecord(tokenMarkKey(fingerprint), &tokenMark{Foreign: foreign, RaftIndex: a.now()})
 		if t := a.tokenBySecret(fingerprint); t != nil && !s.ReviveTokens && fate == Revoked {
 			a.deleteToken(t)

@@ -12,8 +12,7 @@ func StoredTokens(view View) ([]*Token, error) {
 	return allRecords[Token](&r, key(tableTokens)), r.err
 }
 
-// LastingManagers returns the tokens of a state that never expire, and have acl:write in a datacenter. Those that came
-// with a foreign snapshot count only if there are no others.
+// LastingManagers returns the tokens of a state that never expire, and have acl:write in a datacenter.
 func LastingManagers(view View, datacenter string) ([]*Token, error) {
 	r := reader{view: view, pool: new(RightsPool)}
 	managers := slices.DeleteFunc(allRecords[Token](&r, key(tableTokens)), func(t *Token) bool {
@@ -26,10 +25,6 @@ func LastingManagers(view View, datacenter string) ([]*Token, error) {
 		}
 		return rights == nil || !rights.Allows(acl.ACL, acl.Write, "")
 	})
-	own := slices.DeleteFunc(slices.Clone(managers), func(t *Token) bool { return r.isForeign(Fingerprint(t.SecretID)) })
-	if len(own) > 0 {
-		return own, r.err
-	}
 	return managers, r.err
 }
 

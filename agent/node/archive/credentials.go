@@ -130,18 +130,27 @@ func (x *exchange) keep(t *catalog.Token) (added, granted bool, err error) {
 }
 
 // keepManagers keeps the operator from being locked out when the caller's token expires. The managers in another
-// cluster's archive do not help, and an undo keeps none that the undone restore has brought.
+// cluster's archive do not help. Those that came with one count only if the cluster has no others, and an undo keeps none
+// that the undone restore has brought.
 func (x *exchange) keepManagers() error {
 	s := x.s
 	present, err := catalog.LastingManagers(x.View, s.datacenter())
 	if err != nil {
 		return err
 	}
+	if own, err := catalog.WithoutForeign(x.View, present); err != nil {
+		return err
+	} else if len(own) > 0 {
+		present = own
+	}
 	restored, err := catalog.LastingManagers(s.l.batch, s.datacenter())
+	if err != nil {
+		return err
+	}
+	helping, err := catalog.WithoutForeign(x.View, restored)
 	_, known := lookUp(present)
-	if err != nil || slices.ContainsFunc(restored, func(t *catalog.Token) bool {
-		return s.Undoes != 0 || s.own() || known[t.SecretID] != nil
-	}) {
+	if err != nil || len(helping) > 0 && (s.Undoes != 0 || s.own()) ||
+		slices.ContainsFunc(restored, func(t *catalog.Token) bool { return known[t.SecretID] != nil }) {
 		return err
 	}
 	for _, t := range present {

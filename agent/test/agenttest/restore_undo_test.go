@@ -193,39 +193,49 @@ func TestAnExpiringTokenUndoesARestoreWithoutAStranger(t *testing.T) {
 func TestAnExpiringTokenKeepsAStrangerOnlyAsTheLastManager(t *testing.T) {
 	busy.Excuse(t, "it deletes the token of the load")
 	t.Parallel()
-	for name, c := range map[string]struct {
-		wrongRestores int
-		deletesOwn    bool
-		want          []int
-	}{
-		"one wrong restore":     {1, false, []int{200, 403}},
-		"two wrong restores":    {2, false, []int{200, 403}},
-		"no manager of its own": {1, true, []int{403, 200}},
+	for steps, want := range map[string][]int{ // the status of the cluster's own manager, and of the stranger
+		"save rotate slip":           {200, 403},
+		"save rotate slip slip":      {200, 403},
+		"save rotate slip delete":    {403, 200},
+		"slip undo save rotate slip": {200, 403},
+		"rotate slip save rotate":    {200, 200},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(steps, func(t *testing.T) {
 			t.Parallel()
 			Run(t, func(w *World) {
 				const manages = `"Policies":[{"Name":"global-management"}]}`
+				revoke := func(a *Agent, accessor string) { a.run("acl", "token", "delete", "-accessor-id="+accessor) }
 				staging := w.Cluster(Spec{Servers: 1, ACL: true, Datacenter: "staging"}).Servers[0]
 				stranger, shared := staging.create("/v1/acl/token", `{`+manages), get[catalog.Token](staging, "/v1/acl/token/self")
 				staging.Token = stranger.SecretID
-				staging.run("acl", "token", "delete", "-accessor-id="+shared.AccessorID) // both clusters begin with its secret
+				revoke(staging, shared.AccessorID) // both clusters begin with its secret
+				staging.Put("/v1/kv/staging", "")
+
 				a := w.Cluster(Spec{Servers: 1, ACL: true}).Servers[0]
-				file, first := a.backUp(), get[catalog.Token](a, "/v1/acl/token/self")
-				own := a.create("/v1/acl/token", `{`+manages)
-				a.Token = a.create("/v1/acl/token", `{"ExpirationTTL":"5m",`+manages).SecretID
-				a.run("acl", "token", "delete", "-accessor-id="+first.AccessorID)
-				for range c.wrongRestores {
-					a.run("snapshot", "restore", a.overwriteFlag(), staging.backUp())
-				}
-				if c.deletesOwn {
-					a.run("acl", "token", "delete", "-accessor-id="+own.AccessorID)
+				own := get[catalog.Token](a, "/v1/acl/token/self")
+				var file, slipped string
+				for step := range strings.FieldsSeq(steps) {
+					switch step {
+					case "save":
+						file = a.backUp()
+					case "rotate":
+						next := a.create("/v1/acl/token", `{`+manages)
+						a.Token = a.create("/v1/acl/token", `{"ExpirationTTL":"5m",`+manages).SecretID
+						revoke(a, own.AccessorID)
+						own.AccessorID, own.SecretID = next.AccessorID, next.SecretID
+					case "delete":
+						revoke(a, own.AccessorID)
+					case "slip":
+						slipped = a.run("snapshot", "restore", a.overwriteFlag(), staging.backUp())
+					case "undo":
+						a.run("snapshot", "undo", undoCommand.FindStringSubmatch(slipped)[1])
+					}
 				}
 				a.run("snapshot", "restore", file)
 				status := func(secret string) int {
 					return a.Do(time.Minute, "GET", "/v1/acl/tokens", "", "X-Consul-Token", secret).Status
 				}
-				require.Equal(w, c.want, []int{status(own.SecretID), status(stranger.SecretID)})
+				require.Equal(w, want, []int{status(own.SecretID), status(stranger.SecretID)})
 			})
 		})
 	}
