@@ -39,6 +39,8 @@ const (
 	NoLeader           BlockerKind = "no-leader"
 )
 
+const noPeers = "no known peers, aborting election"
+
 const stateMissingRemedy = "start the other servers. If none has a whole state, delete nothing, and see " +
 	"'A data directory is damaged' in the outage guide"
 
@@ -117,8 +119,11 @@ func (n *Node) logBlocker(again bool) {
 		component = "raft"
 	}
 	level := Warn
-	if b.Kind == TwoClusters {
+	switch {
+	case b.Kind == TwoClusters:
 		level = Error
+	case b.Cause == noPeers && n.now-s.quorum.since < quorumWarning: // servers are started one after the other
+		level = Info
 	}
 	n.log(level, component, b.Cause+": "+b.Remedy, b.Facts...)
 }
@@ -255,7 +260,7 @@ func (b *bootstrap) blocker() Blocker {
 		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
 			"it bootstraps one by itself if none of them has one", nil}
 	case n.cfg.Expect == 0:
-		return Blocker{NotBootstrapped, "no known peers, aborting election", "this server waits to be added by a " +
+		return Blocker{NotBootstrapped, noPeers, "this server waits to be added by a " +
 			"leader or by a server with bootstrap_expect, so let it join one", []any{"servers", len(n.Servers())}}
 	}
 	switch {

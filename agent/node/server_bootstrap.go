@@ -268,7 +268,7 @@ func (b *bootstrap) expected() (set []string, why Blocker) {
 		if why := n.notCounted(facts); why.Kind != "" {
 			return nil, why
 		}
-		return nil, Blocker{NotBootstrapped, "no known peers, aborting election", "this server waits until it sees " +
+		return nil, Blocker{NotBootstrapped, noPeers, "this server waits until it sees " +
 			"as many servers as bootstrap_expect says, or one that has a cluster", facts}
 	case len(set) < n.cfg.Expect && !b.firstStart():
 		return nil, Blocker{NotBootstrapped, "servers without bootstrap_expect do not count, because they may belong " +

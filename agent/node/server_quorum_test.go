@@ -42,6 +42,9 @@ func TestWaitingForTheFirstClusterIsTold(t *testing.T) {
 		w.now = max(w.now, n.NextDeadline())
 		n.OnTick()
 		n.Drain()
+		if w.now < quorumWarning {
+			require.Empty(t, w.warnings, "the others may be starting")
+		}
 	}
 	told := 0
 	for _, line := range w.warnings {
