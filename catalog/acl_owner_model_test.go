@@ -75,7 +75,7 @@ func (g grants) rights() *Rights {
 var derivedTables = []byte{tableHistoryHead, tableHistory, tableNodeIDs, tableNodeServices, tableNodeChecks,
 	tableStateChecks, tableTags, tableIndexes, tableGraves, tableGraveStats, tableNodeSessions, tableLocks,
 	tableQueryNames, tableTokenSecrets, tablePolicyNames, tableRoleNames, tableMesh, tableVirtual, tableVirtualNumbers,
-	tableEntryUsers, tableSessionChecks}
+	tableManualIPv6, tableManualOwners, tableEntryUsers, tableSessionChecks}
 
 // rowVersion is a changed row, as it was before a command or as it is after the command.
 type rowVersion struct {

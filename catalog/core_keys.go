@@ -64,6 +64,9 @@ const (
 	tableGatewayNames byte = 0x39 // service -> MeshGatewayName
 
 	tableLasting byte = 0x3a // "b" -> Backups; "l" -> Ledger; "t", Fingerprint of a secret -> tokenMark
+
+	tableManualIPv6   byte = 0x3b // service in the mesh -> the virtual addresses in IPv6 that an operator chose
+	tableManualOwners byte = 0x3c // such an address, in 16 bytes -> service
 )
 
 const (

@@ -112,6 +112,9 @@ const SinceLedger = SinceBorders
 // sinceDistances is known to the servers that keep the distance of a virtual address from the start of its range.
 const sinceDistances = SinceBorders
 
+// sinceManualIPv6 is known to the servers that have tableManualIPv6.
+const sinceManualIPv6 = SinceBorders
+
 // sinceEndedKeys is known to the servers whose revert of a prefix skips the keys that ended with their sessions.
 const sinceEndedKeys = SinceOwners
 
@@ -346,8 +349,10 @@ var tables = [...]func(k, value []byte) (row, error){
 	tableRoots:        archivedRow[Root],
 
 	tableMesh:           pointerRow(tableServices),
-	tableVirtual:        virtualRow,
-	tableVirtualNumbers: virtualRow,
+	tableVirtual:        virtualRow(4),
+	tableVirtualNumbers: ownerRow(4),
+	tableManualIPv6:     virtualRow(16),
+	tableManualOwners:   ownerRow(16),
 
 	tableConfigEntries: archivedRow[ConfigEntry],
 	tableEntryUsers:    pointerRow(tableConfigEntries),

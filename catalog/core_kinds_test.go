@@ -122,6 +122,7 @@ func TestEveryTableIsTakenOver(t *testing.T) {
 		&WriteConfigEntry{Entry: ConfigEntry{Kind: "service-resolver", Name: "web",
 			Text: `{"Kind":"service-resolver","Redirect":{"Service":"db"}}`}},
 		&WritePeering{aPeering}, &WriteImported{idA, Imported{Peer: "east", Service: "web", Instances: webAbroad(1)}},
+		&AssignAddresses{Service: "web", Addresses: []string{"fd00::1"}},
 		meshGateway("gw", "gw"), &Deregister{Node: "n", ServiceID: "gw"}} {
 		m.apply(t, uint64(i+1), c)
 	}

@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 
 	"concord/catalog/entry"
 	"concord/internal/field"
@@ -99,6 +101,9 @@ func Needs(p Portable) uint8 {
 			return sinceGatewayFields
 		}
 		return e.since()
+	}
+	if v, ok := p.(*VirtualAddresses); ok && slices.ContainsFunc(v.Manual, netip.Addr.Is6) {
+		return sinceManualIPv6
 	}
 	if r, ok := p.(interface{ isYounger() bool }); ok && r.isYounger() {
 		return sinceConsul2

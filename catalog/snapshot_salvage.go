@@ -45,6 +45,7 @@ var lossKinds = map[byte]lossKind{
 	tableConfigEntries: {name: "config entry", parts: 1, guards: true},
 	tablePeerings:      {name: "peering"},
 	tableGatewayNames:  {name: "name of a former mesh gateway", parts: 1},
+	tableManualIPv6:    {name: "virtual address in IPv6", parts: 1},
 }
 
 // Losses names the rows from one key to another, with both. It leaves out those that follow from others.

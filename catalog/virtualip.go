@@ -97,6 +97,7 @@ func (a *applier) withVirtualAddress(s *NodeService) {
 	if to == "" && s.Kind != KindTerminatingGateway {
 		return
 	}
+	plan := a.addressPlan()
 	tag := func(name, service string, port int) {
 		if s.TaggedAddresses == nil {
 			s.TaggedAddresses = map[string]ServiceAddress{}
@@ -105,8 +106,7 @@ func (a *applier) withVirtualAddress(s *NodeService) {
 		if a.created != 0 && former == nil && !a.exists(key(tableVirtual, fold(service))) {
 			return // any other address may be one that a later record has: Settle gives it one
 		}
-		ip := a.giveVirtual(service, former)
-		s.TaggedAddresses[name] = ServiceAddress{Address: ip.String(), Port: port}
+		s.TaggedAddresses[name] = ServiceAddress{Address: plan.tagFor(a.giveVirtual(service, former)), Port: port}
 	}
 	s.TaggedAddresses = maps.Clone(OwnAddresses(given))
 	if to != "" {
@@ -162,14 +162,10 @@ func (a *applier) giveAll(services []string) {
 func (a *applier) freeVirtual(services ...string) {
 	keeps := a.keepsVirtual()
 	for _, service := range services {
-		all, ok := a.get(key(tableVirtual, fold(service)))
-		if !ok || keeps(service) {
+		if _, ok := a.get(key(tableVirtual, fold(service))); !ok || keeps(service) {
 			continue
 		}
-		for number := range slices.Chunk(slices.Clone(all), 4) {
-			a.delete(key(tableVirtualNumbers, string(number)))
-		}
-		a.delete(key(tableVirtual, fold(service)))
+		a.setAddresses(fold(service), nil)
 		a.freePortAddresses(service, nil)
 		a.touch(topicMesh(service))
 		a.retire(topicMesh(service))
@@ -213,18 +209,13 @@ func (a *applier) formerNumber(former ServiceAddress) []byte {
 // virtualAddresses are those that the servers chose for a service, and those that an operator did. Both are nil if it
 // has none.
 func (r *reader) virtualAddresses(service string) (auto, manual []string) {
-	all, ok := r.get(key(tableVirtual, fold(service)))
-	if !ok {
+	all := r.addressesOf(fold(service))
+	if all == nil {
 		return nil, nil
 	}
-	auto, manual = []string{}, []string{}
-	for number := range slices.Chunk(all, 4) {
-		ip := netip.AddrFrom4([4]byte(number)).String()
-		if len(auto) == 0 {
-			auto = append(auto, ip)
-		} else {
-			manual = append(manual, ip)
-		}
+	manual = []string{}
+	for _, ip := range all[1:] {
+		manual = append(manual, ip.String())
 	}
-	return auto, manual
+	return []string{all[0].String()}, manual
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"concord/catalog/acl"
 	"concord/internal/field"
@@ -20,6 +21,7 @@ type AssignAddresses struct {
 func (m *AssignAddresses) Fields(c *field.Coder) {
 	c.String(&m.Service)
 	c.Strings(&m.Addresses)
+	needsSince(c, sinceManualIPv6, slices.ContainsFunc(m.Addresses, func(ip string) bool { return strings.Contains(ip, ":") }))
 }
 
 // maxManual bounds the addresses that an operator may give a service.
@@ -30,8 +32,8 @@ func (m *AssignAddresses) validate() error {
 		return fmt.Errorf("cannot associate more than %d manual virtual IPs with the same service", maxManual)
 	}
 	for _, text := range m.Addresses {
-		if ip, err := netip.ParseAddr(text); err != nil || !ip.Is4() {
-			return fmt.Errorf("%q is not a valid IPv4 address", text)
+		if ip, err := netip.ParseAddr(text); err != nil || ip.Is4In6() || ip.Zone() != "" {
+			return fmt.Errorf("%q is not a valid IP address", text)
 		}
 	}
 	return nil
@@ -45,72 +47,45 @@ func (*AssignAddresses) permit(_ *applier, by *Rights) error { return by.Need(ac
 
 func (m *AssignAddresses) apply(a *applier) Result {
 	own := fold(m.Service)
-	old, ok := a.get(key(tableVirtual, own))
-	if !ok {
+	old := a.addressesOf(own)
+	if old == nil {
 		return Result{}
 	}
-	old = slices.Clone(old)
-	next := slices.Clone(old[:4])
+	next := []netip.Addr{old[0]}
 	var losers []string
 	for _, text := range m.Addresses {
-		number := netip.MustParseAddr(text).AsSlice()
-		owner, taken := a.get(key(tableVirtualNumbers, string(number)))
-		switch service := string(owner); {
-		case taken && string(a.chosenAddress(service)) == string(number):
+		ip := netip.MustParseAddr(text)
+		if service, chosen := a.chosenFor(ip); chosen {
 			return Result{Err: fmt.Sprintf("%s is the address that the servers chose for service %q", text, unesc(service))}
-		case taken && service != own:
-			losers = append(losers, service)
 		}
-		if !hasNumber(next, number) {
-			next = append(next, number...)
+		if owner, taken := a.get(ownerKey(ip)); taken && string(owner) != own {
+			losers = append(losers, string(owner))
+		}
+		if !slices.Contains(next, ip) {
+			next = append(next, ip)
 		}
 	}
 	slices.Sort(losers)
 	losers = slices.Compact(losers)
 	for i, service := range losers {
-		a.dropAddresses(service, next)
+		lost := func(ip netip.Addr) bool { return slices.Contains(next, ip) }
+		a.setAddresses(service, slices.DeleteFunc(a.addressesOf(service), lost))
 		losers[i] = unesc(service)
+		a.touch(topicMesh(losers[i]))
 	}
-	a.dropAddresses(own, old[4:])
-	for number := range slices.Chunk(next, 4) {
-		a.set(key(tableVirtualNumbers, string(number)), []byte(own))
-	}
-	a.set(key(tableVirtual, own), next)
+	a.setAddresses(own, next)
 	a.touch(topicMesh(m.Service))
 	return Result{OK: true, Record: &Answer{Value: append([]string{}, losers...), Index: a.index}}
 }
 
-// hasNumber tells whether a number is among those in a row.
-func hasNumber(all, number []byte) bool {
-	for one := range slices.Chunk(all, 4) {
-		if string(one) == string(number) {
-			return true
+// chosenFor is the service for which the servers chose an address or its twin, as keys name it.
+func (r *reader) chosenFor(ip netip.Addr) (service string, chosen bool) {
+	if ip.Is6() {
+		if ip = r.addressPlan().inIPv4(ip); !ip.IsValid() {
+			return "", false
 		}
 	}
-	return false
-}
-
-// chosenAddress is the address that the servers chose for a service, as keys name it.
-func (r *reader) chosenAddress(service string) []byte {
-	all, ok := r.get(key(tableVirtual, service))
-	if !ok {
-		return nil
-	}
-	return all[:4]
-}
-
-// dropAddresses takes addresses from a service, but not the one that the servers chose.
-func (a *applier) dropAddresses(service string, lost []byte) {
-	all, _ := a.get(key(tableVirtual, service))
-	lost = slices.Clone(lost)
-	var kept []byte
-	for i, number := range slices.Collect(slices.Chunk(slices.Clone(all), 4)) {
-		if i > 0 && hasNumber(lost, number) {
-			a.delete(key(tableVirtualNumbers, string(number)))
-			continue
-		}
-		kept = append(kept, number...)
-	}
-	a.set(key(tableVirtual, service), kept)
-	a.touch(topicMesh(unesc(service)))
+	owner, taken := r.get(ownerKey(ip))
+	service = string(owner)
+	return service, taken && slices.Index(r.addressesOf(service), ip) == 0
 }

@@ -90,3 +90,28 @@ func (p *AddressPlan) addTwins(c *entry.Chain) {
 		c.VirtualOriginIPv6 = entry.Shifted(first, -entry.NumberOf(p.RangeIPv4().Addr())).String()
 	}
 }
+
+func (p *AddressPlan) twinOf(ip netip.Addr) netip.Addr {
+	var c entry.Chain
+	p.addTwins(&c)
+	twin, _ := netip.ParseAddr(c.InIPv6(ip.String()))
+	return twin
+}
+
+// inIPv4 is the address that has a twin; not valid: none has it.
+func (p *AddressPlan) inIPv4(twin netip.Addr) netip.Addr {
+	end := func(ip netip.Addr) netip.Addr { all := ip.As16(); return netip.AddrFrom4([4]byte(all[12:])) }
+	if ip := entry.Shifted(end(twin), -entry.NumberOf(end(p.twinOf(netip.IPv4Unspecified())))); p.twinOf(ip) == twin {
+		return ip
+	}
+	return netip.Addr{}
+}
+
+// tagFor is an address in the tags of instances. They keep the family that they had in Consul, because after a rollback
+// only these tags tell a second migration which addresses Consul gives out.
+func (p *AddressPlan) tagFor(ip netip.Addr) string {
+	if p.InheritedIPv6 != "" {
+		ip = p.twinOf(ip)
+	}
+	return ip.String()
+}

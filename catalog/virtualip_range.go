@@ -152,8 +152,7 @@ func (a *applier) moveInto(within netip.Prefix, services []string, choose func(n
 
 // addressed are all that have virtual addresses, as keys name them.
 func (r *reader) addressed() (services []string) {
-	from, to := VirtualKeys()
-	r.scanRange(from, to, func(k, _ []byte) bool {
+	r.scan(key(tableVirtual), func(k, _ []byte) bool {
 		services = append(services, string(k[1:]))
 		return true
 	})

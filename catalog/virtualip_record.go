@@ -11,25 +11,39 @@ import (
 type VirtualAddresses struct {
 	Service string
 	Port    string       // a named one of the service; empty: the service as a whole
-	Chosen  netip.Addr   // by the servers
-	Manual  []netip.Addr // by an operator, in IPv4
+	Chosen  netip.Addr   // by the servers; not valid: the record only adds those in IPv6 to an earlier one
+	Manual  []netip.Addr // by an operator
 	RaftIndex
 }
 
-// virtualRow reads a row of the tables of virtual addresses.
-func virtualRow(k, value []byte) (row, error) {
-	if k[0] == tableVirtual && (len(value) == 0 || len(value)%4 != 0) || k[0] == tableVirtualNumbers && len(k) != 5 {
-		return row{}, ErrCorrupt
+// virtualRow reads a row with the addresses of a service, which have a size.
+func virtualRow(size int) func(k, value []byte) (row, error) {
+	return func(k, value []byte) (row, error) {
+		if len(value) == 0 || len(value)%size != 0 {
+			return row{}, ErrCorrupt
+		}
+		service, port, ok := cut(string(k[1:]))
+		if !ok {
+			return row{}, nil
+		}
+		v := &VirtualAddresses{Service: unesc(service), Port: unesc(port)}
+		all := appendAddresses(nil, value, size)
+		if k[0] == tableVirtual {
+			v.Chosen, all = all[0], all[1:]
+		}
+		v.Manual = append(v.Manual, all...)
+		return row{portable: v}, nil
 	}
-	service, port, ok := cut(string(k[1:]))
-	if k[0] != tableVirtual || !ok {
+}
+
+// ownerRow reads a row with the owner of an address, which has a size.
+func ownerRow(size int) func(k, value []byte) (row, error) {
+	return func(k, _ []byte) (row, error) {
+		if len(k) != 1+size {
+			return row{}, ErrCorrupt
+		}
 		return row{}, nil
 	}
-	v := &VirtualAddresses{Service: unesc(service), Port: unesc(port), Chosen: netip.AddrFrom4([4]byte(value))}
-	for number := range slices.Chunk(value[4:], 4) {
-		v.Manual = append(v.Manual, netip.AddrFrom4([4]byte(number)))
-	}
-	return row{portable: v}, nil
 }
 
 // restore comes after that of the instances. They may have brought the address already.
@@ -38,27 +52,32 @@ func (v *VirtualAddresses) restore(a *applier) (refusal string) {
 	if v.Port != "" {
 		own += fold(v.Port)
 	}
-	all, ok := a.get(key(tableVirtual, own))
-	if all = slices.Clone(all); !ok {
-		all = v.Chosen.AsSlice()
-		if owner, taken := a.get(key(tableVirtualNumbers, string(all))); taken {
+	all := a.addressesOf(own)
+	if all == nil {
+		if !v.Chosen.IsValid() {
+			return "the service has no virtual address"
+		}
+		if owner, taken := a.get(ownerKey(v.Chosen)); taken {
 			return fmt.Sprintf("service %q has the same virtual address", unesc(string(owner)))
 		}
+		all = []netip.Addr{v.Chosen}
 	}
 	for _, ip := range v.Manual {
-		if number := ip.AsSlice(); !a.exists(key(tableVirtualNumbers, string(number))) && !hasNumber(all, number) {
-			all = append(all, number...)
+		if !a.exists(ownerKey(ip)) && !slices.Contains(all, ip) {
+			all = append(all, ip)
 		}
 	}
-	for number := range slices.Chunk(all, 4) {
-		a.set(key(tableVirtualNumbers, string(number)), []byte(own))
-	}
-	a.set(key(tableVirtual, own), all)
+	a.setAddresses(own, all)
 	return ""
 }
 
-// VirtualKeys is where the rows with virtual addresses begin and end in a state.
-func VirtualKeys() (from, to []byte) { return key(tableVirtual), key(tableVirtualNumbers) }
+// VirtualRows are where a state has virtual addresses.
+func VirtualRows() (all []RowRange) {
+	for _, rows := range addressRows {
+		all = append(all, RowRange{From: key(rows.table), To: key(rows.table + 1)})
+	}
+	return all
+}
 
 // KeepAddresses lets services keep the virtual addresses that they had before a restore, as far as they are free. Call
 // it before Settle if an archive does not tell the addresses.

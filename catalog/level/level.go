@@ -49,7 +49,7 @@ var releases = []Release{
 	{Name: "concord.5", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.6", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.7", Level: Concord7, Query: 60, Answer: 48, Procedure: 33},
-	{Name: "concord.8", Level: Concord8, Query: 61, Answer: 49, Procedure: 35, Tables: []byte{0x39, 0x3a}},
+	{Name: "concord.8", Level: Concord8, Query: 61, Answer: 49, Procedure: 35, Tables: span(0x39, 0x3c)},
 }
 
 func span(first, last byte) (all []byte) {

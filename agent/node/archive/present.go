@@ -75,12 +75,11 @@ func (s *State) keepHistory(present catalog.View, epoch catalog.Epoch) error {
 
 // presentAddresses are the virtual addresses of a cluster.
 func presentAddresses(ctx context.Context, c Cluster) (all []*catalog.VirtualAddresses, err error) {
-	from, to := catalog.VirtualKeys()
-	view, err := presentRows(ctx, c, catalog.RowRange{From: from, To: to})
+	view, err := presentRows(ctx, c, catalog.VirtualRows()...)
 	if err != nil {
 		return nil, err
 	}
-	failed := view.Scan(from, to, func(k, value []byte) bool {
+	failed := view.Scan([]byte{catalog.FirstKey}, []byte{catalog.LastKey}, func(k, value []byte) bool {
 		var of catalog.Portable
 		if of, err = catalog.Export(k, value); err == nil {
 			all = append(all, of.(*catalog.VirtualAddresses))

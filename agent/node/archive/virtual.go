@@ -47,6 +47,7 @@ type lastIP struct {
 // addresses are the virtual addresses of services.
 type addresses struct {
 	all   []*catalog.VirtualAddresses
+	ipv6  map[string][]netip.Addr      // the manual ones, by service
 	ports map[string]map[string]string // by service and port
 	// named has names of services as people write them, by the same in lower case, with the indexes of what has the name.
 	named map[string]*virtualIP
@@ -97,8 +98,15 @@ func (a *addresses) add(v *catalog.VirtualAddresses) {
 		a.ports[v.Service][v.Port] = v.Chosen.String()
 		return
 	}
-	a.all = append(a.all, v)
 	a.used = a.used || len(v.Manual) > 0
+	if v.Chosen.IsValid() {
+		a.all = append(a.all, v)
+		return
+	}
+	if a.ipv6 == nil {
+		a.ipv6 = map[string][]netip.Addr{}
+	}
+	a.ipv6[v.Service] = v.Manual
 }
 
 // emit gives out the records.
@@ -116,7 +124,7 @@ func (a *addresses) emit(emit func(kind byte, v any) error) error {
 		away := entry.Shifted(of.Chosen, -entry.NumberOf(within.Addr()))
 		v.IP = mapped(away)
 		v.PortIPs = a.ports[of.Service]
-		for _, ip := range of.Manual {
+		for _, ip := range slices.Concat(of.Manual, a.ipv6[of.Service]) {
 			v.ManualIPs = append(v.ManualIPs, ip.String())
 		}
 		if err := emit(kindVirtualIP, v); err != nil {
@@ -160,10 +168,10 @@ func takeVirtualIP(value []byte) ([]catalog.Portable, error) {
 	of := &catalog.VirtualAddresses{Service: v.Service.ServiceName.Name, Chosen: away}
 	for _, text := range v.ManualIPs {
 		ip, err := netip.ParseAddr(text)
-		if err != nil || !ip.Is4() {
+		if err != nil {
 			return nil, errVirtualIP
 		}
-		of.Manual = append(of.Manual, ip)
+		of.Manual = append(of.Manual, ip.Unmap().WithZone(""))
 	}
 	all := []catalog.Portable{of}
 	for _, port := range slices.Sorted(maps.Keys(v.PortIPs)) {

@@ -65,10 +65,24 @@ func (n *numbering) startByTags(tags map[string]string) (start netip.Addr, shown
 	start = entry.Shifted(ip.Unmap(), -n.distances[strings.ToLower(service)])
 	if start.Is6() {
 		n.plan.InheritedIPv6 = start.String()
-	} else if bits.TrailingZeros32(uint32(entry.NumberOf(start))) >= bits.Len64(uint64(n.farthest)) {
-		return start, true // else the tag is outdated, because no range begins there
+	} else if start != n.plan.RangeIPv4().Addr() {
+		n.plan.IPv4 = rangeFrom(start, n.farthest)
 	}
 	return n.plan.RangeIPv4().Addr(), true
+}
+
+// usualHostBits is the size that is assumed for a range of which only the start is known.
+const usualHostBits = 16
+
+// rangeFrom is a range with a start that reaches some distance. It holds until the leader sets the configured one, so
+// that an archive always has the distances from that start. Empty: no range begins there, so the tag is outdated.
+func rangeFrom(start netip.Addr, distance int64) string {
+	least, most := bits.Len64(uint64(distance)), bits.TrailingZeros32(uint32(entry.NumberOf(start)))
+	guess := catalog.VirtualRanges{IPv4: netip.PrefixFrom(start, 32-min(most, max(least, usualHostBits))).String()}
+	if most < least || guess.Validate() != nil {
+		return ""
+	}
+	return guess.IPv4
 }
 
 // addAddresses restores the waiting records.

@@ -28,6 +28,8 @@ func TestAddressesOfOtherRangesStay(t *testing.T) {
 				}
 				require.Equal(t, want[i], got, "%s of %s %s", name, file, when)
 			}
+			proxy := read[[]*catalog.CheckServiceNode](t, c, &catalog.HealthServiceQuery{Service: "db", Mesh: true})[0]
+			require.Equal(t, want[1], proxy.Service.VirtualTags()["db"], "the tag in %s %s", file, when)
 		}
 		distances := func(archive []byte) map[string]string {
 			all := map[string]string{}
@@ -48,12 +50,31 @@ func TestAddressesOfOtherRangesStay(t *testing.T) {
 		require.NoError(t, err)
 		c := restored(consuls)
 		check(c, "at once")
-		check(restored(save(t, c, "")), "in a backup before the leader has set the range")
+		early := save(t, c, "")
+		check(restored(early), "in a backup before the leader has set the range")
+		require.Equal(t, distances(consuls), distances(early), file)
 		require.True(t, c.do(&catalog.SetVirtualRanges{Ranges: catalog.VirtualRanges{IPv4: "10.99.0.0/16"}}).OK)
 		check(c, "with the configured range")
 		own := save(t, c, "")
 		check(restored(own), "in a backup")
 		require.Len(t, distances(own), 3)
 		require.Equal(t, distances(consuls), distances(own), file)
+	}
+}
+
+func TestManualAddressesStayInBothFamilies(t *testing.T) {
+	t.Parallel()
+	from, to, want := newCluster(t), newCluster(t), []string{"10.0.0.1", "fd00::1"}
+	native := &catalog.NodeService{ID: "web", Service: "web", Port: 80}
+	native.Connect.Native = true
+	require.True(t, from.do(&catalog.Register{Node: "n", Address: "10.1.0.1", Service: native}).OK)
+	without := save(t, from, "")
+	require.True(t, from.do(&catalog.AssignAddresses{Service: "web", Addresses: want}).OK)
+	for _, archive := range [][]byte{save(t, from, ""), without} { // one without addresses leaves those of the cluster
+		_, err := restoreFrom(t.Context(), to, bytes.NewReader(archive), "")
+		require.NoError(t, err)
+		chain, err := read[*catalog.CompiledChain](t, to, &catalog.ChainQuery{Service: "web"}).Unfold()
+		require.NoError(t, err)
+		require.Equal(t, want, chain.ManualVirtualIPs)
 	}
 }
