@@ -24,9 +24,13 @@ type Policy struct {
 	RaftIndex
 }
 
-func (p *Policy) Fields(c *field.Coder) {
+func (p *Policy) names(c *field.Coder) {
 	c.String(&p.ID)
 	c.String(&p.Name)
+}
+
+func (p *Policy) Fields(c *field.Coder) {
+	p.names(c)
 	c.String(&p.Description)
 	c.String(&p.Rules)
 	c.Strings(&p.Datacenters)
@@ -242,8 +246,17 @@ func (r *reader) policy(id string) *Policy {
 }
 
 func (r *reader) policyName(id string) (string, bool) {
-	if p := r.policy(id); p != nil {
-		return p.Name, true
+	row, ok := r.get(key(tablePolicies, strings.ToLower(id)))
+	if !ok {
+		return "", false
 	}
-	return "", false
+	var p Policy
+	c := field.Reader(field.Disk, row[min(1, len(row)):])
+	c.Uint64(&p.CreateIndex)
+	c.Uint64(&p.ModifyIndex)
+	p.names(c) // the rules behind them can be long
+	if _, err := c.Rest(); err != nil || checkVersion(row) != nil {
+		r.policy(id) // it reports what is wrong
+	}
+	return p.Name, true
 }

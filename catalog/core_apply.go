@@ -59,9 +59,9 @@ type applier struct {
 	// bare is a node that the command made, as part of a key. It has no check yet, and no service but the command's. So
 	// nothing needs to look for them.
 	bare string
-	// sessionChecks are, while a node is deleted or gets many checks, the checks that its sessions depend on; nil at other
-	// times. Without them each check would read all sessions of the node.
-	sessionChecks []string
+	// sessionsByCheck is indexSessions, while a node is deleted or gets many checks; nil at other times. Without it each
+	// check would read all sessions of the node.
+	sessionsByCheck map[string][][]byte
 	// servicesTouched has, while a node gets many checks, the nodes whose services a check has touched; nil at other
 	// times. Without it each check would read all services of the node.
 	servicesTouched map[string]bool

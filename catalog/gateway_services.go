@@ -8,6 +8,7 @@ import (
 	"concord/catalog/acl"
 	"concord/catalog/entry"
 	"concord/internal/field"
+	"concord/internal/text/spelling"
 )
 
 // GatewayService is a service that a gateway leads to (/v1/catalog/gateway-services).
@@ -97,10 +98,11 @@ func (r *reader) servicesOfGateway(e *ConfigEntry, only string) (list []*Gateway
 			if names = []string{only}; only == "" {
 				names = candidates()
 			}
-			named := func(name string) bool {
-				return slices.ContainsFunc(list, func(g *GatewayService) bool { return strings.EqualFold(g.Service.Name, name) })
+			named := map[string]bool{}
+			for _, g := range list {
+				named[spelling.Fold(g.Service.Name)] = true
 			}
-			names = slices.DeleteFunc(names, func(name string) bool { return named(name) || !fits(name) })
+			names = slices.DeleteFunc(names, func(name string) bool { return named[spelling.Fold(name)] || !fits(name) })
 		}
 		for _, name := range names {
 			if only == "" || strings.EqualFold(name, only) {

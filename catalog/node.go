@@ -323,7 +323,7 @@ func (a *applier) writeNode(plan *nodePlan) {
 
 func (a *applier) deleteNode(n *Node) {
 	part := fold(n.Node)
-	a.sessionChecks, a.firstKeys = a.checksOfSessions(part), map[string][]byte{}
+	a.sessionsByCheck, a.firstKeys = a.indexSessions(part), map[string][]byte{}
 	for _, s := range a.nodeServices(part) {
 		a.deleteService(n, s)
 	}
@@ -332,7 +332,7 @@ func (a *applier) deleteNode(n *Node) {
 	for _, check := range checks {
 		a.deleteCheck(part, check)
 	}
-	a.sessionChecks = nil
+	a.sessionsByCheck = nil
 	a.deleteCoordinates(n)
 	a.endSessions(part, "")
 	a.retire(topicNodeSessions(n.Node))

@@ -291,14 +291,7 @@ func (a *applier) putCheck(node string, c *HealthCheck, written *NodeService) {
 // writeCheck writes a check, and ends the sessions that lose it.
 func (a *applier) writeCheck(node string, c *HealthCheck, s *NodeService) {
 	if a.storeCheck(node, c, s) && c.Status == HealthCritical {
-		a.loseCheck(node, c.CheckID)
-	}
-}
-
-// loseCheck ends the sessions that depend on a check.
-func (a *applier) loseCheck(node, check string) {
-	if a.sessionChecks == nil || a.hasCheck(a.sessionChecks, check) {
-		a.endSessions(node, check)
+		a.endSessions(node, c.CheckID)
 	}
 }
 
@@ -361,7 +354,7 @@ func (a *applier) deleteCheck(node string, c *HealthCheck) {
 	a.delete(key(tableStateChecks, fold(c.Status), node, fold(c.CheckID)))
 	s := a.serviceOf(node, c)
 	a.touchCheck(node, c, s)
-	a.loseCheck(node, c.CheckID)
+	a.endSessions(node, c.CheckID)
 }
 
 // touchCheck touches all topics that c, a check of s, is in.

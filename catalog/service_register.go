@@ -145,12 +145,12 @@ func (a *applier) registerBy(plan *nodePlan, c *Register) (refusal string) {
 		a.putService(cmp.Or(plan.node, plan.current), service)
 	}
 	if len(checks) >= manyChecks { // no check changes a service or creates a session
-		a.sessionChecks, a.servicesTouched = a.checksOfSessions(part), map[string]bool{}
+		a.sessionsByCheck, a.servicesTouched = a.indexSessions(part), map[string]bool{}
 	}
 	for _, check := range checks {
 		a.putCheck(c.Node, check, service)
 	}
-	a.sessionChecks, a.servicesTouched = nil, nil
+	a.sessionsByCheck, a.servicesTouched = nil, nil
 	return ""
 }
 

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"concord/catalog/acl"
 	"concord/internal/field"
+	"concord/internal/text/spelling"
 )
 
 // Session is what a client holds locks with (/v1/session/list). It ends when it is destroyed, and when its node or one
@@ -220,7 +222,7 @@ func (a *applier) endSessions(node string, checks ...string) {
 	for len(checks) > 0 {
 		lost := checks
 		checks = nil
-		for _, primary := range a.values(key(tableNodeSessions, node)) {
+		for _, primary := range a.sessionsAt(node, lost) {
 			s := find[Session](&a.reader, primary)
 			if s != nil && slices.ContainsFunc(lost, func(id string) bool { return id == "" || a.hasCheck(s.checks(), id) }) {
 				checks = append(checks, a.endSession(s)...)
@@ -229,17 +231,32 @@ func (a *applier) endSessions(node string, checks ...string) {
 	}
 }
 
-// checksOfSessions returns the checks that the sessions on a node depend on. The list is never nil, and has the empty
-// ID, which ends all sessions.
-func (r *reader) checksOfSessions(node string) []string {
-	ids := []string{""}
+// sessionsAt returns the keys of a node's sessions, in their order. It may leave out those that need none of the checks.
+func (a *applier) sessionsAt(node string, checks []string) (keys [][]byte) {
+	if a.sessionsByCheck == nil || slices.Contains(checks, "") {
+		return a.values(key(tableNodeSessions, node))
+	}
+	for _, id := range checks {
+		keys = append(keys, a.sessionsByCheck[anySpelling(id)]...)
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	return slices.CompactFunc(keys, bytes.Equal)
+}
+
+// anySpelling is the same for all IDs that hasCheck takes for the same.
+func anySpelling(check string) string { return spelling.Fold(strings.ToLower(check)) }
+
+// indexSessions returns the keys of a node's sessions, by the checks that they depend on.
+func (r *reader) indexSessions(node string) map[string][][]byte {
+	byCheck := map[string][][]byte{}
 	for _, primary := range r.values(key(tableNodeSessions, node)) {
 		if s := find[Session](r, primary); s != nil {
-			ids = append(ids, s.checks()...)
+			for _, id := range s.checks() {
+				byCheck[anySpelling(id)] = append(byCheck[anySpelling(id)], primary)
+			}
 		}
 	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	return byCheck
 }
 
 // moveLock notes which session holds a key: to, in place of from; "": none.

@@ -67,10 +67,8 @@ type localProxy struct {
 func (a *Agent) localProxies() ([]localProxy, error) {
 	var all []localProxy
 	if err := a.runner.Call(a.ctx, func(n *node.Node) {
-		for _, s := range n.Agent().Services() {
-			if s.Service.Kind != "" && !s.Standby {
-				all = append(all, localProxy{s.Service, n.Agent().TokensToRead(&s)})
-			}
+		for _, s := range n.Agent().Proxies() {
+			all = append(all, localProxy{s.Service, n.Agent().TokensToRead(&s)})
 		}
 	}); err != nil {
 		return nil, err

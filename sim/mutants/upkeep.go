@@ -11,9 +11,9 @@ var upkeep = []Mutant{
 		File: "catalog/node.go", Old: "	if plan.current == nil {\n		return // it has no",
 		New: "	if plan.current == nil || len(a.nodeServices(part)) > 0 {\n		return // it has no"},
 	{Name: "node-check-deletion-keeps-index", What: "the deletion of a node's check leaves the indexes of its services",
-		Preset: "upkeep", File: "catalog/service_check.go", Old: "	a.touchCheck(node, c, s)\n	a.loseCheck",
+		Preset: "upkeep", File: "catalog/service_check.go", Old: "	a.touchCheck(node, c, s)\n	a.endSessions",
 		New: "	if a.touch(Topic{Kind: TopicChecks}); s != nil {\n		a.touchCheck(node, c, s)\n	}\n" +
-			"	a.touch(topicChecks(c.Status))\n	a.touch(topicNodeChecks(c.Node))\n	a.loseCheck"},
+			"	a.touch(topicChecks(c.Status))\n	a.touch(topicNodeChecks(c.Node))\n	a.endSessions"},
 	{Name: "replaced-gateway-stays", What: "a gateway stays in cached results when another kind takes its ID",
 		Preset: "upkeep", File: "catalog/mesh.go", Old: "old.gatewayTopic()", New: "s.gatewayTopic()"},
 	{Name: "keys-index-ignores-deletion", What: "a deletion does not raise the index of the names that remain",

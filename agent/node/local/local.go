@@ -245,6 +245,17 @@ func (l *State) Services() []Service {
 	return all
 }
 
+// Proxies returns the active proxies and gateways, in the order of their IDs.
+func (l *State) Proxies() (all []Service) {
+	for id := range l.services {
+		if s, ok := l.ActiveService(string(id)); ok && s.Service.Kind != "" {
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, func(a, b Service) int { return strings.Compare(a.Service.ID, b.Service.ID) })
+	return all
+}
+
 // Service returns a service. Its maps and slices must not be changed.
 func (l *State) Service(id string) (Service, bool) {
 	if s := l.standbyService(id); s != nil {

@@ -60,7 +60,8 @@ func (s *largeState) keyCommands() []catalog.Command {
 }
 
 func (s *largeState) catalogCommands() []catalog.Command {
-	place := catalog.Coordinate{Node: "busy"}
+	busy := s.values["busy"]
+	place := catalog.Coordinate{Node: busy}
 	place.Coord.Error, place.Coord.Height = 1, 1
 	places := new(catalog.UpdateCoordinates)
 	for i := range catalog.MaxCoordinates {
@@ -68,12 +69,12 @@ func (s *largeState) catalogCommands() []catalog.Command {
 		places.Updates = append(places.Updates, place)
 	}
 	return []catalog.Command{
-		&catalog.Register{Node: "busy", Address: "10.9.0.5"},
-		&catalog.Deregister{Node: "busy"},
+		&catalog.Register{Node: busy, Address: "10.9.0.5"},
+		&catalog.Deregister{Node: busy},
 		places,
 		&catalog.SetAutopilot{},
 		&catalog.NoteBackup{Index: 1},
-		&catalog.CreateSession{Session: catalog.Session{ID: newID, Node: "busy", Behavior: catalog.BehaviorDelete}},
+		&catalog.CreateSession{Session: catalog.Session{ID: newID, Node: busy, Behavior: catalog.BehaviorDelete}},
 		&catalog.DestroySession{ID: s.values["holder"]},
 		&catalog.WriteQuery{Query: catalog.PreparedQuery{ID: newID, Name: "own",
 			Service: catalog.ServiceQuery{Service: "own"}}},

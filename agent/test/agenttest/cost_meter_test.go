@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"sync"
 
 	"concord/store"
@@ -15,6 +16,7 @@ type cost struct {
 	read    int // rows that queries have read
 	fetched int // bytes of these rows
 	applied int // rows that commands have read or written, while all other writes waited
+	skipped int // rows that a command has deleted, and then stepped over in its scans
 	stored  int // bytes that commands have written
 	memory  int // bytes that were in use at once, beyond those before
 }
@@ -162,12 +164,36 @@ func (s countedSnapshot) Close() error { return s.s.Close() }
 
 func (m *meter) NewBatch() store.Batch {
 	b := m.Store.NewBatch()
-	return countedBatch{counted{b, m, &m.sum.applied}, b}
+	return countedBatch{counted{b, m, &m.sum.applied}, b, new([]string)}
 }
 
 type countedBatch struct {
 	counted
-	b store.Batch
+	b       store.Batch
+	deleted *[]string // sorted
+}
+
+func (b countedBatch) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	end := string(hi)
+	err := b.counted.Scan(lo, hi, func(key, value []byte) bool {
+		goesOn := fn(key, value)
+		if !goesOn {
+			end = string(key)
+		}
+		return goesOn
+	})
+	from, _ := slices.BinarySearch(*b.deleted, string(lo))
+	to, _ := slices.BinarySearch(*b.deleted, end)
+	b.m.count(&b.m.sum.skipped, max(0, to-from))
+	return err
+}
+
+func (b countedBatch) Delete(key []byte) error {
+	b.wrote(key)
+	if at, has := slices.BinarySearch(*b.deleted, string(key)); !has && b.m.precision == 0 { // else the list would be weighed
+		*b.deleted = slices.Insert(*b.deleted, at, string(key))
+	}
+	return b.b.Delete(key)
 }
 
 func (b countedBatch) wrote(parts ...[]byte) {
@@ -178,7 +204,6 @@ func (b countedBatch) wrote(parts ...[]byte) {
 }
 
 func (b countedBatch) Set(key, value []byte) error { b.wrote(key, value); return b.b.Set(key, value) }
-func (b countedBatch) Delete(key []byte) error     { b.wrote(key); return b.b.Delete(key) }
 func (b countedBatch) DeleteRange(lo, hi []byte) error {
 	b.wrote(lo, hi)
 	return b.b.DeleteRange(lo, hi)

@@ -75,6 +75,7 @@ func newMeteredServer(w *World, config ...string) *largeState {
 
 func newLargeState(w *World) *largeState {
 	s := newMeteredServer(w)
+	s.values["busy"] = "busy"
 	s.manage(fmt.Sprintf(`PUT /v1/config {"Kind":"history","MaxBytes":%d}`, historyBudget))
 	s.manage("PUT /v1/acl/auth-method " + jwtMethod)
 	s.manage(`PUT /v1/config {"Kind":"service-defaults","Name":"own"}`) // An undo of it scans all later records.
