@@ -24,7 +24,7 @@ func (c *call) address() netip.Addr {
 
 func (c *call) callers() []swim.Member {
 	pool := c.server.cfg.Pool()
-	c.peer.awaited.Do(func() { pool.Knows(c.address()) })
+	c.peer.awaited.Do(func() { c.peer.known = pool.Knows(c.address()) })
 	return pool.AgentsAt(c.address())
 }
 
@@ -40,7 +40,7 @@ func (c *call) version() (string, error) {
 	switch {
 	case len(versions) > 0:
 		return slices.MinFunc(versions, entry.CompareVersions), nil
-	case c.server.cfg.Pool().HasAgents():
+	case !c.peer.known && c.server.cfg.Pool().HasAgents(): // a known agent that is not live may have been upgraded
 		return "", nil
 	}
 	return "", errUnknownCaller

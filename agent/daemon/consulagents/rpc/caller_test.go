@@ -3,6 +3,7 @@ package rpc_test
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,11 +20,13 @@ const hostID = "11111111-2222-3333-4444-555555555555"
 // agents is a gossip pool with agents named host at the caller's address, by their versions, and with another agent.
 type agents []string
 
-func (agents) Knows(netip.Addr) bool { return true }
-func (a agents) HasAgents() bool     { return a != nil }
+const notLive = "left or failed"
+
+func (a agents) Knows(netip.Addr) bool { return len(a) > 0 }
+func (a agents) HasAgents() bool       { return a != nil }
 
 func (a agents) AgentsAt(netip.Addr) (all []swim.Member) {
-	for _, v := range a {
+	for _, v := range slices.DeleteFunc(slices.Clone(a), func(v string) bool { return v == notLive }) {
 		all = append(all, swim.Member{Update: swim.Update{Name: "host", ID: hostID, Tags: map[string]string{"build": v}}})
 	}
 	return all
@@ -61,6 +64,8 @@ func TestListenersAreServedByTheAgentsVersion(t *testing.T) {
 		require.Equal(t, c.serves, lacking(text, listed) == "", c.versions)
 	}
 	_, err := get("bound-api-gateway")
+	require.ErrorContains(t, err, "agent's version")
+	_, err = get("bound-api-gateway", notLive)
 	require.ErrorContains(t, err, "agent's version")
 	text, err := get("api-gateway", "2.0.3")
 	require.NoError(t, err)

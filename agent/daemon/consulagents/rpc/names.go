@@ -39,8 +39,10 @@ func (c *call) storedNode(node string) *catalog.NodeServices {
 
 // storedService is the instance with the ID and the name of another one; nil: the catalog has none.
 func (c *call) storedService(node string, s *catalog.NodeService) *catalog.NodeService {
-	if n := c.storedNode(node); n != nil {
-		if old := n.Services[cmp.Or(s.ID, s.Service)]; old != nil && old.Service == s.Service {
+	get := catalog.TxnOp{Verb: catalog.TxnGet, ServiceNode: node, Service: &catalog.NodeService{ID: cmp.Or(s.ID, s.Service)}}
+	v, _ := c.Read(&catalog.TxnQuery{Ops: []catalog.TxnOp{get}})
+	if found, _ := v.(*catalog.TxnAnswer); found != nil && len(found.Results) == 1 {
+		if old := found.Results[0].Service; old.ID == get.Service.ID && old.Service == s.Service {
 			return old
 		}
 	}

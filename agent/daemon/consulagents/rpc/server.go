@@ -97,6 +97,7 @@ type peer struct {
 
 	series  series
 	awaited sync.Once // that gossip tells of an agent with its address
+	known   bool      // it has
 }
 
 // Serve serves a connection from its first byte on, and closes it. Calls under way end with it.
