@@ -60,7 +60,7 @@ func openHTTP(a *Agent) (*httpAPI, error) {
 	}
 	if to := a.cfg.Tracing; to.Endpoint != "" {
 		to.Node, to.Datacenter, to.Version = n.Name, n.Datacenter, node.Release(n.Build)
-		tracer, err := tracing.Open(to, a.log)
+		tracer, err := tracing.Open(to, network.Dialer{Network: a.cfg.Network}.DialContext, a.log)
 		if err != nil {
 			return nil, err
 		}

@@ -22,6 +22,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
+	"concord/agent/internal/webclient"
 	"concord/agent/wire"
 	"concord/internal/loglimit"
 )
@@ -60,15 +61,19 @@ type Tracer struct {
 const closing = 2 * time.Second
 
 // Open returns a tracer, which connects when it has something to send.
-func Open(c Config, log hclog.Logger) (*Tracer, error) {
+func Open(c Config, dial webclient.Dial, log hclog.Logger) (*Tracer, error) {
 	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	web, err := newClient(c.Endpoint, dial)
+	if err != nil {
 		return nil, err
 	}
 	lines := loglimit.New(log)
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		lines.Warn("agent: failed to export some traces to the collector", "error", err)
 	}))
-	to, err := otlptrace.New(context.Background(), newCollector(c.Endpoint))
+	to, err := otlptrace.New(context.Background(), newCollector(c.Endpoint, otlptracehttp.WithHTTPClient(web)))
 	if err != nil {
 		return nil, err
 	}
@@ -90,13 +95,13 @@ type collector struct {
 // usualPath is where collectors take paths, below their base URL.
 const usualPath = "/v1/traces"
 
-func newCollector(endpoint string) otlptrace.Client {
+func newCollector(endpoint string, web otlptracehttp.Option) otlptrace.Client {
 	u, err := url.Parse(endpoint)
-	whole := otlptracehttp.NewClient(otlptracehttp.WithEndpointURL(endpoint))
+	whole := otlptracehttp.NewClient(otlptracehttp.WithEndpointURL(endpoint), web)
 	if err != nil || strings.HasSuffix(u.Path, usualPath) {
 		return whole
 	}
-	below := otlptracehttp.NewClient(otlptracehttp.WithEndpointURL(u.JoinPath(usualPath).String()))
+	below := otlptracehttp.NewClient(otlptracehttp.WithEndpointURL(u.JoinPath(usualPath).String()), web)
 	if strings.Trim(u.Path, "/") == "" {
 		return below
 	}

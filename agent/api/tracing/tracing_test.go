@@ -45,7 +45,7 @@ func collect(t *testing.T, path string) (url string, got chan *collectorpb.Expor
 func TestPath(t *testing.T) {
 	t.Parallel()
 	url, got := collect(t, "/v1/traces")
-	tracer, err := Open(Config{Endpoint: url, Node: "n1"}, hclog.NewNullLogger())
+	tracer, err := Open(Config{Endpoint: url, Node: "n1"}, dial, hclog.NewNullLogger())
 	require.NoError(t, err)
 	require.Nil(t, tracer.Begin(http.Header{}, "GET", "/v1/kv/"), "nobody asked for it")
 	of := http.Header{"Traceparent": {"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}}
@@ -72,7 +72,7 @@ func TestBaseURL(t *testing.T) {
 	for endpoint, path := range map[string]string{"": "/v1/traces", "/": "/v1/traces", "/otlp": "/otlp/v1/traces", "/otlp/": "/otlp/v1/traces",
 		"/mine": "/mine", "/otlp/v1/traces": "/otlp/v1/traces"} {
 		url, got := collect(t, path)
-		tracer, err := Open(Config{Endpoint: url + endpoint, Ratio: 1}, hclog.NewNullLogger())
+		tracer, err := Open(Config{Endpoint: url + endpoint, Ratio: 1}, dial, hclog.NewNullLogger())
 		require.NoError(t, err)
 		for range 2 {
 			tracer.Begin(http.Header{}, "GET", "/v1/kv/")(200, nil)
@@ -86,7 +86,7 @@ func TestBaseURL(t *testing.T) {
 
 func TestRatio(t *testing.T) {
 	t.Parallel()
-	tracer, err := Open(Config{Endpoint: "http://127.0.0.1:1", Ratio: 1}, hclog.NewNullLogger())
+	tracer, err := Open(Config{Endpoint: "http://127.0.0.1:1", Ratio: 1}, dial, hclog.NewNullLogger())
 	require.NoError(t, err)
 	require.NotNil(t, tracer.Begin(http.Header{}, "GET", "/"))
 	off := http.Header{"Traceparent": {"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"}}

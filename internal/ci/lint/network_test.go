@@ -54,8 +54,7 @@ var excused = map[string]string{
 	"agent/node/local/checks/grpc.go http2.Transport":        "it is given a connection",
 	"agent/daemon/discover/kubernetes.go rest.HTTPClientFor": "it is given a dialer",
 	"transport/tcp/tcp.go network.Dialer":                    "Visit is for other programs",
-	// This library opens its own sockets. The agent only reports to it, and never waits for it.
-	"agent/api/tracing/tracing.go otlptracehttp.NewClient": "its own client follows the OTEL_ variables",
+	"agent/api/tracing/tracing.go otlptracehttp.NewClient":   "it is given a client",
 }
 
 // All that an agent runs uses daemon.Config.Network, so that whole agents can be tested on a network in memory.
