@@ -53,7 +53,11 @@ type site struct {
 }
 
 func newSite(t *testing.T, servers int) *site {
-	s := &site{t: t, consul: need.Program(t, "consul"), dir: t.TempDir(), calls: map[string]int{}}
+	return newSiteOf(t, need.Program(t, "consul"), servers, func(*testcluster.Agent) {})
+}
+
+func newSiteOf(t *testing.T, consul string, servers int, configure func(*testcluster.Agent)) *site {
+	s := &site{t: t, consul: consul, dir: t.TempDir(), calls: map[string]int{}}
 	need.Program(t, "curl")
 	var join []string
 	ports := testcluster.FreePorts(t) // the servers look for Consul's agents at their own gossip port
@@ -76,6 +80,7 @@ func newSite(t *testing.T, servers int) *site {
 	}
 	for _, p := range append(s.servers, s.client) {
 		testcluster.AddConfigFile(p, "join.json", map[string]any{"retry_join": join, "retry_interval": "1s"})
+		configure(p)
 		p.Start()
 	}
 	for _, p := range append(s.servers, s.client) {

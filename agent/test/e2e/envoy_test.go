@@ -33,6 +33,7 @@ type envoyMesh struct {
 	t              *testing.T
 	server, client *testcluster.Agent
 	program        string // Envoy
+	consul         string // the program that starts the Envoys at an agent of Consul; empty: ours
 	grpc           int
 	admin          map[string]string // the address of Envoy's own pages by service ID
 	builtIn        map[string]bool   // services with the built-in proxy in place of an Envoy
@@ -111,6 +112,10 @@ func (m *envoyMesh) envoy(agent *testcluster.Agent, id string, which ...string) 
 	m.admin[id] = fmt.Sprintf("127.0.0.1:%d", testcluster.FreePort(m.t))
 	args := append([]string{"connect", "envoy", "-admin-bind", m.admin[id], "-envoy-binary", m.program,
 		"-grpc-addr", fmt.Sprint(agent.Host, ":", m.grpc)}, which...)
+	if m.consul != "" {
+		programOf(m.t, m.consul, agent, append(args, "-ignore-envoy-compatibility", "--", "--concurrency", "1")...)
+		return
+	}
 	config, code := agent.Run(append(args, "-bootstrap")...)
 	require.Zero(m.t, code, config)
 	file := filepath.Join(m.t.TempDir(), "bootstrap.json")

@@ -28,9 +28,14 @@ import (
 // program runs the program with an agent's address, until the test ends. Its output is in a file.
 func program(t *testing.T, p *testcluster.Agent, args ...string) (cmd *exec.Cmd, output func() string) {
 	t.Helper()
+	return programOf(t, testcluster.Program(t), p, args...)
+}
+
+func programOf(t *testing.T, binary string, p *testcluster.Agent, args ...string) (cmd *exec.Cmd, output func() string) {
+	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
-	cmd = exec.Command(testcluster.Program(t), args...)
+	cmd = exec.Command(binary, args...)
 	cmd.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+p.HTTPAddr(), "CONSUL_HTTP_TOKEN="+p.Token)
 	cmd.Stdout, cmd.Stderr = log, log
 	require.NoError(t, cmd.Start())
