@@ -108,8 +108,8 @@ func (q *query) ingress(labels []string) {
 	q.instances(labels, catalog.HealthServiceQuery{Ingress: true})
 }
 
-// virtual answers with the virtual address of a service in the mesh, whatever the kind of the question. Only AAAA gets
-// its twin in IPv6, and only where proxies catch that. If it has none, the answer is empty.
+// virtual answers with the virtual address of a service in the mesh. Only AAAA gets its twin in IPv6, and only where
+// proxies catch that. If it has none, the answer is empty.
 func (q *query) virtual(labels []string) {
 	resp := q.fetch(q.dc, &catalog.ChainQuery{Service: labels[len(labels)-1]}) // which has it before the first instance
 	switch {
@@ -131,7 +131,7 @@ func (q *query) virtual(labels []string) {
 	if q.kind == dns.TypeAAAA && q.cfg.IPv6 {
 		ip = chain.InIPv6(ip)
 	}
-	if rr := q.address(q.asked, ip, q.addressKind(), q.cfg.NodeTTL); rr != nil {
+	if rr := q.address(q.asked, ip, q.kind, q.cfg.NodeTTL); rr != nil && q.kind == q.addressKind() {
 		q.answer = append(q.answer, rr)
 	}
 }

@@ -54,7 +54,7 @@ func (q *request) fire(e userevent.Event) error {
 	return call.ErrorOf(resp)
 }
 
-// checkSize refuses what Consul refuses, so that an event for one cluster suits the other. Consul encodes an event
+// checkSize refuses what Consul 1 refuses, so that an event for one cluster suits the other. Consul encodes an event
 // twice, each time with its name.
 func checkSize(e *userevent.Event) error {
 	const limit, first, both = 512, 66, 96 // both and first are the bytes that encoding adds to an event
@@ -66,10 +66,11 @@ func checkSize(e *userevent.Event) error {
 	}
 	switch {
 	case size+first > limit:
-		return &userError{"error broadcasting event: user event exceeds configured limit of 512 bytes before encoding"}
+		return call.NewError(http.StatusRequestEntityTooLarge,
+			"error broadcasting event: user event exceeds configured limit of 512 bytes before encoding")
 	case size+both > limit:
-		return &userError{"error broadcasting event: encoded user event exceeds configured limit of 512 bytes " +
-			"after encoding"}
+		return call.NewError(http.StatusRequestEntityTooLarge,
+			"error broadcasting event: encoded user event exceeds configured limit of 512 bytes after encoding")
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func rawValue(e *catalog.DirEntry) Raw {
 	if len(e.Value) == 0 {
 		return Raw{Type: TypeJSON} // as Consul's
 	}
-	return Raw{Type: "text/plain", Bytes: e.Value, Untrusted: true}
+	return Raw{Type: "text/plain; charset=utf-8", Bytes: e.Value, Untrusted: true}
 }
 
 func (q *request) kvList() (any, error) {

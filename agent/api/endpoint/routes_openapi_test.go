@@ -133,12 +133,12 @@ func closed(v any) {
 	}
 }
 
-// known drops what the recording only has names for.
+// known drops what the recording only has names for, and the null of a filter that Concord leaves out.
 func known(v any) any {
 	named := func(v any) bool { text, ok := v.(string); return ok && strings.Contains(text, "$") }
 	switch v := v.(type) {
 	case map[string]any:
-		maps.DeleteFunc(v, func(_ string, inner any) bool { return named(inner) })
+		maps.DeleteFunc(v, func(name string, inner any) bool { return named(inner) || name == "ExtAuthz" && inner == nil })
 		for _, inner := range v {
 			known(inner)
 		}

@@ -232,7 +232,7 @@ func (p *peering) String() string {
 	if len(p.Meta) > 0 {
 		fmt.Fprintf(&b, "Meta:\n    %s\n", strings.Join(p.meta(), "\n    "))
 	}
-	fmt.Fprintf(&b, "\nPeer ID:               %s\nPeer Servers Name:      %s\nPeer CA Pems:          %d\n", p.PeerID,
+	fmt.Fprintf(&b, "\nPeer ID:               %s\nPeer Server Name:      %s\nPeer CA Pems:          %d\n", p.PeerID,
 		p.PeerServerName, len(p.PeerCAPems))
 	for _, address := range p.PeerServerAddresses {
 		fmt.Fprintf(&b, "Peer Server Address:   %s\n", address)

@@ -3,12 +3,14 @@ package envoy
 import (
 	"cmp"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	priorities "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/priority/previous_priorities/v3"
+	matcher "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -44,6 +46,19 @@ func confined(routes []*route.Route) (all []*route.Route) {
 	return all
 }
 
+// withOneSlash makes a route that replaces the prefix "/a" by "/" turn "/a/b" into "/b", and not into "//b".
+func withOneSlash(r *route.Route) *route.Route {
+	if a, prefix := r.GetRoute(), r.Match.GetPrefix(); a.GetPrefixRewrite() == "/" && prefix != "" {
+		pattern := "^" + regexp.QuoteMeta(prefix) + "(/?)(.*)"
+		if s := r.Match.CaseSensitive; s != nil && !s.Value {
+			pattern = "(?i)" + pattern
+		}
+		a.PrefixRewrite, a.RegexRewrite = "", &matcher.RegexMatchAndSubstitute{
+			Pattern: &matcher.RegexMatcher{Regex: pattern}, Substitution: `/\2`}
+	}
+	return r
+}
+
 // host routes requests for some domains as a chain says.
 func (b *builder) host(name string, domains []string, c *entry.Chain) *route.VirtualHost {
 	h := &route.VirtualHost{Name: name, Domains: domains}
@@ -56,7 +71,8 @@ func (b *builder) host(name string, domains []string, c *entry.Chain) *route.Vir
 		return h
 	}
 	for _, r := range start.Routes {
-		h.Routes = append(h.Routes, b.toNode(c, r.NextNode, r.Definition.Destination, requestMatch(r.Definition.Match)))
+		h.Routes = append(h.Routes,
+			withOneSlash(b.toNode(c, r.NextNode, r.Definition.Destination, requestMatch(r.Definition.Match))))
 	}
 	return h
 }

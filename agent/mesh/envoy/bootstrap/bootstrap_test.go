@@ -23,6 +23,7 @@ type scenario struct {
 			Kind, Name string
 			Config     map[string]any
 			AccessLogs catalog.AccessLogs
+			Proxy      struct{ Config map[string]any }
 		}
 	}
 	Bootstrap map[string]any
@@ -48,6 +49,8 @@ func TestRecorded(t *testing.T) {
 				switch {
 				case r.Body.Kind == "proxy-defaults":
 					p.Registration.Config = catalog.ProxyConfig{Config: r.Body.Config, AccessLogs: r.Body.AccessLogs}
+				case r.Body.Name == p.Registration.ID && r.Body.Proxy.Config != nil:
+					p.Registration.Config.Config = r.Body.Proxy.Config
 				case r.Body.Kind == catalog.KindIngressGateway && strings.HasSuffix(r.Request, "register"):
 					o.Ready = "127.0.0.1:8443"
 				}

@@ -2,10 +2,15 @@ package envoytest
 
 import "fmt"
 
-// CompareBootstrap tells what differs between the recorded bootstrap and another one. Recorded statistics tags are only
-// names, and those with a fixed value have that.
+// CompareBootstrap tells what differs between the recorded bootstrap and another one.
 func (s *Scenario) CompareBootstrap(now map[string]any) Difference {
 	d := Difference{Type: "Bootstrap"}
+	d.compare("", tidy(s.Bootstrap), tidy(withTagNames(now)))
+	return d
+}
+
+// withTagNames leaves of a bootstrap's statistics tags only the names, and the values that are fixed.
+func withTagNames(now map[string]any) map[string]any {
 	if stats, ok := now["stats_config"].(map[string]any); ok {
 		var tags []any
 		list, _ := stats["stats_tags"].([]any)
@@ -19,6 +24,5 @@ func (s *Scenario) CompareBootstrap(now map[string]any) Difference {
 		}
 		stats["stats_tags"] = tags
 	}
-	d.compare("", tidy(s.Bootstrap), tidy(now))
-	return d
+	return now
 }

@@ -18,41 +18,48 @@ import (
 
 // Scenario is a recorded file.
 type Scenario struct {
-	About    string
-	Requests []Request // what was registered and written before
+	About    string    `json:"about"`
+	Requests []Request `json:"requests"`        // what was registered and written before
+	Flags    []string  `json:"flags,omitempty"` // further ones of connect envoy
 	// Bootstrap is the first configuration of the Envoy, Dump what it had after a while.
-	Bootstrap map[string]any
-	Dump      Dump `json:"xds"`
+	Bootstrap map[string]any `json:"bootstrap"`
+	Dump      Dump           `json:"xds"`
 }
 
 // Dump is what an Envoy shows of its configuration.
 type Dump struct {
-	Active    []struct{ Cluster map[string]any } `json:"dynamic_active_clusters"`
-	Warming   []struct{ Cluster map[string]any } `json:"dynamic_warming_clusters"`
+	Active    []cluster `json:"dynamic_active_clusters,omitempty"`
+	Warming   []cluster `json:"dynamic_warming_clusters,omitempty"`
 	Endpoints []struct {
 		Config map[string]any `json:"endpoint_config"`
-	} `json:"dynamic_endpoint_configs"`
+	} `json:"dynamic_endpoint_configs,omitempty"`
 	Listeners []struct {
-		Active  listener `json:"active_state"`
-		Warming listener `json:"warming_state"`
+		Active  listener `json:"active_state,omitzero"`
+		Warming listener `json:"warming_state,omitzero"`
 		Failed  struct {
 			Listener map[string]any `json:"failed_configuration"`
-		} `json:"error_state"`
-	} `json:"dynamic_listeners"`
+		} `json:"error_state,omitzero"`
+	} `json:"dynamic_listeners,omitempty"`
 	Routes []struct {
 		Config map[string]any `json:"route_config"`
-	} `json:"dynamic_route_configs"`
+	} `json:"dynamic_route_configs,omitempty"`
 }
 
-type listener struct{ Listener map[string]any }
+type cluster struct {
+	Cluster map[string]any `json:"cluster"`
+}
+
+type listener struct {
+	Listener map[string]any `json:"listener"`
+}
 
 // Resources are those of one proxy by type and name, as JSON that can be compared.
 type Resources map[string]map[string]any
 
 // Request is one to an agent.
 type Request struct {
-	Request string // the method and path
-	Body    json.RawMessage
+	Request string          `json:"request"` // the method and path
+	Body    json.RawMessage `json:"body,omitempty"`
 }
 
 // Load reads a file.
@@ -63,6 +70,19 @@ func Load(path string) (*Scenario, error) {
 	}
 	s := &Scenario{}
 	return s, json.Unmarshal(text, s)
+}
+
+var certificate = regexp.MustCompile(`"-----BEGIN CERTIFICATE[^"]*"`)
+
+// Save writes the scenario with what an Envoy has got in it, but without certificates and IDs.
+func (s *Scenario) Save(path string, bootstrap map[string]any, d *Dump) error {
+	s.Bootstrap, s.Dump = withTagNames(bootstrap), *d
+	text, err := json.MarshalIndent(s, "", " ")
+	if err != nil {
+		return err
+	}
+	text = uuid.ReplaceAllLiteral(certificate.ReplaceAllLiteral(text, []byte(`"$pem:CERTIFICATE"`)), []byte("$uuid1"))
+	return os.WriteFile(path, append(text, '\n'), 0o644)
 }
 
 // Resources are those that Envoy has.
@@ -213,6 +233,7 @@ func tidy(v any) any {
 			case key == "match_typed_subject_alt_names" && anyService.MatchString(fmt.Sprint(value)):
 			case key == "forward_client_cert_details" && value == "APPEND_FORWARD": // Consul lets callers add to it
 				out[key] = "SANITIZE_SET"
+			case key == "request_headers_to_remove" && fmt.Sprint(value) == "[x-forwarded-client-cert]": // and then drops it
 			case key == "routes":
 				routes, _ := value.([]any)
 				out[key] = tidy(slices.DeleteFunc(slices.Clone(routes), confines))

@@ -206,6 +206,20 @@
   reason: the client must be able to tell that it should try again later
   checked: Consul's Go client returns an error for each of these statuses
 
+- id: event-size
+  section: Requests
+  subject: the size of an event
+  consul: since 2.0, a payload of at most 300 bytes
+  concord: 512 bytes as Consul 1 encodes the event, with its name and filters
+  reason: programs for Consul 1 keep working
+
+- id: unused-recent-fields
+  section: Requests
+  subject: '`ServicePorts`, `AutoPortVirtualIPs`, `ExtAuthz`, `ExtProc`, an API gateway''s `TLS`, and the line `Name:` of a token, while they are not set'
+  consul: '`null`, or empty'
+  concord: left out; a chain has the addresses of named ports in `PortVirtualIPs`
+  reason: a client for an earlier Consul may refuse unknown fields
+
 - id: own-web-ui
   section: Requests
   subject: unknown paths below `/ui/`; in `/v1/internal/ui/services`, a service that has only a sidecar; in `/v1/internal/ui/nodes`, the nodes of peers
@@ -268,6 +282,13 @@
   consul: not known
   concord: in `ModifyTime`, `StatusSince` and `LastUsedTime`, while the [history](guides/history.md) is on
   reason: operators need it; a client that refuses unknown fields needs [`http_config.strict_responses`](guides/from-consul-details.md#clients-that-refuse-unknown-fields)
+
+- id: txn-empty-key
+  section: Keys, sessions and locks
+  subject: an empty key in a transaction
+  consul: since 2.0, 400
+  concord: 409 that names the operation; `delete-tree` deletes all keys, as in Consul 1
+  reason: programs for Consul 1 keep working
 
 - id: key-characters
   section: Keys, sessions and locks
@@ -642,6 +663,13 @@
   reason: the type would have to be stored in each token
   checked: Nomad logs in, and does not read the name
 
+- id: name-format-description
+  section: ACLs and login
+  subject: '`Description` of a token from a login, with a `TokenNameFormat`'
+  consul: '`token created via login`'
+  concord: what the format gives, like its `Name`
+  reason: the token stores no name
+
 - id: missing-claim
   section: ACLs and login
   subject: a binding rule on a single claim that is missing, or on one that a token only refers to (`_claim_names`, `hasgroups`)
@@ -714,7 +742,7 @@
 
 - id: more-permissions
   section: ACLs and login
-  subject: '`Meta` in `/v1/operator/autopilot/state`; services of peers in `/v1/internal/ui/services`; the upstreams of a transparent proxy, over RPC'
+  subject: '`Meta` in `/v1/operator/autopilot/state`; services of peers in `/v1/internal/ui/services` and `/v1/imported-services`; the upstreams of a transparent proxy, over RPC'
   consul: need no further permission
   concord: need `node:read`; `peering:read`; `intentions:read` on the source
   reason: they reveal nodes, peers and intentions
@@ -807,7 +835,7 @@
 
 - id: unknown-port-name
   section: DNS
-  subject: an A question for a named port that the service lacks, also below `.virtual`; the other family of a virtual name
+  subject: an A question for a named port that the service lacks, also below `.virtual`; the other family of a virtual name, or another type
   consul: the service's addresses; its address as an additional record
   concord: NXDOMAIN; an empty answer
   reason: the client would reach another port; no resolver uses that record
@@ -1202,10 +1230,10 @@
 
 - id: forwarded-client-cert
   section: The service mesh
-  subject: a caller's own `X-Forwarded-Client-Cert`
-  consul: kept, before the real one
-  concord: dropped
-  reason: callers could impersonate others
+  subject: '`X-Forwarded-Client-Cert` at a service'
+  consul: has the caller's own value before the real one; since 2.0.1, is removed
+  concord: has only the real one
+  reason: services read it, and no caller can forge it
 
 - id: terminating-client-cert
   section: The service mesh

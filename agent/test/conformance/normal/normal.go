@@ -53,6 +53,21 @@ func Added(field string) bool {
 	return field == "ModifyTime" || field == "StatusSince" || field == "LastUsedTime"
 }
 
+const defaultNameFormat = "${auth_method_type}-${auth_method_name}"
+
+var (
+	unusedFields = map[string]string{"ServicePorts": "null", "AutoPortVirtualIPs": "null", "ExtAuthz": "null",
+		"ExtProc": "null", "TLS": `{"Enabled":false}`, "TokenNameFormat": `"` + defaultNameFormat + `"`}
+	unusedLines = regexp.MustCompile(`(?m)^(Name: +|TokenNameFormat: ` + regexp.QuoteMeta(defaultNameFormat) + `)\n`)
+)
+
+// Unused tells whether Consul 2 sends a field with this JSON although nobody has set it. Concord leaves it out (the rows
+// unused-recent-fields and default-name-format).
+func Unused(field, value string) bool { return unusedFields[field] == value }
+
+// WithoutUnused removes such fields from the output of a command.
+func WithoutUnused(s string) string { return unusedLines.ReplaceAllString(s, "") }
+
 // Known tells identifiers with a meaning of their own, such as the anonymous token's.
 func Known(uuid string) bool { return strings.HasPrefix(uuid, "00000000-0000-0000-0000-") }
 

@@ -21,6 +21,9 @@ var (
 func (a *agent) abstract(got *answer, s *step) *answer {
 	out := *got
 	out.Text, out.Out, out.Err = a.abstractText(got.Text), a.abstractOutput(got.Out), a.abstractOutput(got.Err)
+	if slices.Contains(s.Ignore, "text") {
+		out.Text = ""
+	}
 	out.Headers = map[string]string{}
 	for k, v := range got.Headers {
 		if p, ok := normal.Volatile[k]; ok {
@@ -34,7 +37,9 @@ func (a *agent) abstract(got *answer, s *step) *answer {
 	if got.JSON != nil {
 		var v any
 		if json.Unmarshal(got.JSON, &v) == nil {
-			v = drop(v, s.Ignore)
+			if v = drop(v, s.Ignore); s.Only != nil {
+				v = keep(v, s.Only)
+			}
 			if s.Any {
 				v = ordered(v)
 			}
@@ -157,7 +162,7 @@ func (a *agent) compare(s *step, got *answer, extra bool) []string {
 		add("exit status %d, not %d", *got.Exit, *want.Exit)
 	}
 	for _, t := range []struct{ name, want, got string }{{"stdout", want.Out, got.Out}, {"stderr", want.Err, got.Err}} {
-		if g := a.abstractOutput(t.got); normal.Squeeze(g) != normal.Squeeze(t.want) {
+		if g := a.abstractOutput(t.got); normal.Squeeze(g) != normal.Squeeze(normal.WithoutUnused(t.want)) {
 			add("%s %q, not %q", t.name, g, t.want)
 		}
 	}
@@ -191,11 +196,12 @@ func (a *agent) diff(where, key string, want, got any, extra bool) []string {
 			real := a.fillBound(k)
 			v, ok := g[real]
 			used[real] = true
-			if !ok {
+			switch {
+			case ok:
+				lines = append(lines, a.diff(where+"/"+k, k, w[k], v, extra)...)
+			case !normal.Unused(k, string(encode(w[k]))):
 				lines = append(lines, fmt.Sprintf("%s/%s: missing (%s)", where, k, short(w[k])))
-				continue
 			}
-			lines = append(lines, a.diff(where+"/"+k, k, w[k], v, extra)...)
 		}
 		for _, k := range slices.Sorted(maps.Keys(g)) {
 			if extra && !used[k] {
@@ -234,6 +240,8 @@ func (a *agent) matches(key, want string, got any) bool {
 	switch {
 	case want == "$any":
 		return got != nil
+	case want == "application/json; charset=utf-8": // JSON has no other
+		return text == want || text == "application/json"
 	case want == "$serial":
 		return normal.Fits(want, got)
 	case want == "$index":
@@ -342,6 +350,33 @@ func dropOne(v any, path []string) any {
 			if (path[0] == "*" || path[0] == strconv.Itoa(i)) && len(path) > 1 {
 				v[i] = dropOne(v[i], path[1:])
 			}
+		}
+	}
+	return v
+}
+
+// keep removes the fields that none of the pointers leads to.
+func keep(v any, pointers []string) any {
+	below := func(name string) (rest []string) {
+		for _, p := range pointers {
+			if after, ok := strings.CutPrefix(p, "/"+name); ok && (after == "" || after[0] == '/') {
+				rest = append(rest, after)
+			}
+		}
+		return rest
+	}
+	if slices.Contains(pointers, "") {
+		return v
+	}
+	switch v := v.(type) {
+	case map[string]any:
+		maps.DeleteFunc(v, func(k string, _ any) bool { return below(k) == nil })
+		for k := range v {
+			v[k] = keep(v[k], below(k))
+		}
+	case []any:
+		for i := range v {
+			v[i] = keep(v[i], below(strconv.Itoa(i)))
 		}
 	}
 	return v

@@ -36,6 +36,7 @@ type step struct {
 	Until   *until            `json:"until,omitempty"` // for Wait
 	Save    map[string]string `json:"save,omitempty"`  // variable: JSON pointer into the answer, or header:NAME
 	Ignore  []string          `json:"ignore,omitempty"`
+	Only    []string          `json:"only,omitempty"`      // JSON pointers to all that is recorded of the body
 	Any     bool              `json:"unordered,omitempty"` // lists at any depth are sorted before they are compared
 	Count   bool              `json:"count,omitempty"`     // of DNS records only the number counts
 	Note    string            `json:"note,omitempty"`

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strconv"
 	"strings"
@@ -58,11 +59,14 @@ func play(o *options, file string) (r result, err error) {
 		return r, err
 	}
 	defer sc.side.stop()
+	if o.record {
+		return r, sc.save(file, s, bootstrap)
+	}
 	then, first := s.Dump.Resources(), s.CompareBootstrap(bootstrap)
 	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
 		now, err := sc.dump()
 		if err == nil {
-			list, all := envoytest.Compare(then, now)
+			list, all := envoytest.Compare(then, now.Resources())
 			if r = judge(o.known, filepath.Base(file), append(list, first), all+1); len(r.differ) == 0 {
 				return r, nil
 			}
@@ -71,6 +75,23 @@ func play(o *options, file string) (r result, err error) {
 			return r, err
 		}
 	}
+}
+
+// calm is how long the configuration of an Envoy must stay as it is to be recorded. No message says that it is complete.
+const calm = 3 * time.Second
+
+// save records what the Envoy has in the end.
+func (sc *scene) save(file string, s *envoytest.Scenario, bootstrap map[string]any) error {
+	var last *envoytest.Dump
+	for end := time.Now().Add(2 * patience); time.Now().Before(end); {
+		time.Sleep(calm)
+		now, _ := sc.dump()
+		if now != nil && len(now.Active)+len(now.Warming)+len(now.Listeners) > 0 && reflect.DeepEqual(now, last) {
+			return s.Save(file, bootstrap, now)
+		}
+		last = now
+	}
+	return fmt.Errorf("the Envoy has no lasting configuration: %s", sc.side.log())
 }
 
 // judge sorts out what is known to differ.
@@ -144,6 +165,7 @@ func (sc *scene) startEnvoy(s *envoytest.Scenario) (map[string]any, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, sc.bin, "connect", "envoy", "-bootstrap", "-proxy-id", fmt.Sprint(node["id"]),
 		"-admin-bind", "127.0.0.1:"+strconv.Itoa(sc.admin), "-grpc-addr", "127.0.0.1:"+strconv.Itoa(sc.ports["grpc"]))
+	cmd.Args = append(cmd.Args, s.Flags...)
 	cmd.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+sc.at("http"))
 	var complaints bytes.Buffer
 	cmd.Stderr = &complaints
@@ -170,7 +192,7 @@ func (sc *scene) startEnvoy(s *envoytest.Scenario) (map[string]any, error) {
 }
 
 // dump returns what the Envoy has by now.
-func (sc *scene) dump() (envoytest.Resources, error) {
+func (sc *scene) dump() (*envoytest.Dump, error) {
 	_, text, err := get("http://127.0.0.1:" + strconv.Itoa(sc.admin) + "/config_dump?include_eds")
 	if err != nil {
 		return nil, err
@@ -185,7 +207,7 @@ func (sc *scene) dump() (envoytest.Resources, error) {
 			return nil, err
 		}
 	}
-	return d.Resources(), nil
+	return d, nil
 }
 
 func (sc *scene) at(port string) string { return "127.0.0.1:" + strconv.Itoa(sc.ports[port]) }
