@@ -95,7 +95,7 @@ func TestVirtualAddresses(t *testing.T) {
 	require.Equal(t, []string{"web"}, assign("db", "fd00::2").Record.Value)
 	manual("web", "10.0.0.3", "fd00::1")
 	manual("db", "fd00::2")
-	require.Contains(t, assign("db", "fd63:6f6e:636f::f000:1").Err, `chose for service "web"`)
+	require.Contains(t, assign("db", "fd63:6f6e:636f::f000:9").Err, "in which the servers choose")
 	require.True(t, assign("db").OK)
 	manual("db")
 	do(&DeleteConfigEntry{Kind: "service-defaults", Name: "web"})

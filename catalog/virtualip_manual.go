@@ -55,11 +55,14 @@ func (m *AssignAddresses) apply(a *applier) Result {
 	var losers []string
 	for _, text := range m.Addresses {
 		ip := netip.MustParseAddr(text)
-		if service, chosen := a.chosenFor(ip); chosen {
+		owner, taken := a.get(ownerKey(ip))
+		switch service := string(owner); {
+		case ip.Is6() && a.addressPlan().mayBeTwin(ip):
+			return Result{Err: text + " is in the range in which the servers choose addresses"}
+		case taken && slices.Index(a.addressesOf(service), ip) == 0:
 			return Result{Err: fmt.Sprintf("%s is the address that the servers chose for service %q", text, unesc(service))}
-		}
-		if owner, taken := a.get(ownerKey(ip)); taken && string(owner) != own {
-			losers = append(losers, string(owner))
+		case taken && service != own:
+			losers = append(losers, service)
 		}
 		if !slices.Contains(next, ip) {
 			next = append(next, ip)
@@ -76,16 +79,4 @@ func (m *AssignAddresses) apply(a *applier) Result {
 	a.setAddresses(own, next)
 	a.touch(topicMesh(m.Service))
 	return Result{OK: true, Record: &Answer{Value: append([]string{}, losers...), Index: a.index}}
-}
-
-// chosenFor is the service for which the servers chose an address or its twin, as keys name it.
-func (r *reader) chosenFor(ip netip.Addr) (service string, chosen bool) {
-	if ip.Is6() {
-		if ip = r.addressPlan().inIPv4(ip); !ip.IsValid() {
-			return "", false
-		}
-	}
-	owner, taken := r.get(ownerKey(ip))
-	service = string(owner)
-	return service, taken && slices.Index(r.addressesOf(service), ip) == 0
 }

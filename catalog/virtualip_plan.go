@@ -98,13 +98,11 @@ func (p *AddressPlan) twinOf(ip netip.Addr) netip.Addr {
 	return twin
 }
 
-// inIPv4 is the address that has a twin; not valid: none has it.
-func (p *AddressPlan) inIPv4(twin netip.Addr) netip.Addr {
+// mayBeTwin tells whether an address in IPv6 is the twin of one that the servers may choose.
+func (p *AddressPlan) mayBeTwin(twin netip.Addr) bool {
 	end := func(ip netip.Addr) netip.Addr { all := ip.As16(); return netip.AddrFrom4([4]byte(all[12:])) }
-	if ip := entry.Shifted(end(twin), -entry.NumberOf(end(p.twinOf(netip.IPv4Unspecified())))); p.twinOf(ip) == twin {
-		return ip
-	}
-	return netip.Addr{}
+	ip := entry.Shifted(end(twin), -entry.NumberOf(end(p.twinOf(netip.IPv4Unspecified()))))
+	return p.twinOf(ip) == twin && (p.RangeIPv4().Contains(ip) || usualRange.Contains(ip))
 }
 
 // tagFor is an address in the tags of instances. They keep the family that they had in Consul, because after a rollback

@@ -60,12 +60,12 @@ func openHTTP(a *Agent) (*httpAPI, error) {
 	}
 	if to := a.cfg.Tracing; to.Endpoint != "" {
 		to.Node, to.Datacenter, to.Version = n.Name, n.Datacenter, node.Release(n.Build)
-		tracer, err := tracing.Open(to, network.Dialer{Network: a.cfg.Network}.DialContext, a.log)
-		if err != nil {
-			return nil, err
+		if tracer, err := tracing.Open(to, network.Dialer{Network: a.cfg.Network}.DialContext, a.log); err != nil {
+			a.log.Error("agent: no traces are exported", "error", err)
+		} else {
+			a.onClose(tracer.Close)
+			cfg.Tracer = tracer
 		}
-		a.onClose(tracer.Close)
-		cfg.Tracer = tracer
 	}
 	d := &httpAPI{agent: a, server: httpapi.New(cfg, a, a.log)}
 	err := d.open(a.cfg.HTTPAddrs, a.cfg.HTTPSockets.Paths, nil)

@@ -33,3 +33,13 @@ func TestRangesNeedAllServers(t *testing.T) {
 	c.pass(time.Minute)
 	require.Equal(t, wanted.IPv4, stored())
 }
+
+func TestAFamilyWithoutASettingKeepsItsRange(t *testing.T) {
+	t.Parallel()
+	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.VirtualRanges.IPv6 = "fd12::/96" })
+	restored := &catalog.SetVirtualRanges{Ranges: catalog.VirtualRanges{IPv4: "10.99.0.0/16"}}
+	require.Equal(t, wire.OK, c.hosts[0].ask(&wire.Request{Command: wire.AppendCommand(nil, restored)}).Code)
+	c.pass(time.Minute)
+	resp := c.hosts[0].ask(&wire.Request{Read: &wire.Read{Query: &catalog.VirtualRangesQuery{}}})
+	require.Equal(t, []string{"10.99.0.0/16", "fd12::/96"}, resp.Answer.Value)
+}

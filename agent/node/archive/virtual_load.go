@@ -20,6 +20,9 @@ type numbering struct {
 	plan      catalog.AddressPlan
 }
 
+// overflowDistance is more than any range has given out. Such an address is from 240.0.0.0/4, because its range was full.
+const overflowDistance = 1 << 24
+
 // postpone takes a record with virtual addresses.
 func (n *numbering) postpone(t taken) {
 	if n.distances == nil {
@@ -27,7 +30,9 @@ func (n *numbering) postpone(t taken) {
 	}
 	v := t.all[0].(*catalog.VirtualAddresses)
 	n.distances[strings.ToLower(v.Service)] = entry.NumberOf(v.Chosen)
-	n.farthest = max(n.farthest, entry.NumberOf(v.Chosen))
+	if away := entry.NumberOf(v.Chosen); away < overflowDistance {
+		n.farthest = max(n.farthest, away)
+	}
 	own := Record{t.Type, append([]byte(nil), t.Value...)} // t shares the memory of its parcel
 	all, _ := own.take()
 	n.waiting = append(n.waiting, taken{Record: own, all: all})

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -76,5 +77,18 @@ func TestManualAddressesStayInBothFamilies(t *testing.T) {
 		chain, err := read[*catalog.CompiledChain](t, to, &catalog.ChainQuery{Service: "web"}).Unfold()
 		require.NoError(t, err)
 		require.Equal(t, want, chain.ManualVirtualIPs)
+	}
+}
+
+// After a rollback, Consul has the distance from a full range to 240.0.0.1.
+func TestAnOverflowHidesNoRange(t *testing.T) {
+	t.Parallel()
+	var n numbering
+	for name, away := range map[string]string{"a": "0.0.0.1", "late": "229.157.0.1"} {
+		n.postpone(taken{all: []catalog.Portable{&catalog.VirtualAddresses{Service: name, Chosen: netip.MustParseAddr(away)}}})
+	}
+	for _, tags := range []map[string]string{{"a": "10.99.0.1"}, {"late": "240.0.0.1"}} {
+		start, _ := n.startByTags(tags)
+		require.Equal(t, "10.99.0.0", start.String())
 	}
 }

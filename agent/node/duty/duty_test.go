@@ -20,7 +20,7 @@ func TestDutiesRetryAfterAPause(t *testing.T) {
 		pause  time.Duration
 	}{
 		"gateways":    {func(s *Set) Duty { return s.Gateways }, []*catalog.ConfigEntry{{}}, RetryDelay},
-		"virtual IPs": {func(s *Set) Duty { return s.VirtualIPs }, []string{}, rangeInterval},
+		"virtual IPs": {func(s *Set) Duty { return s.VirtualIPs }, []string{"", ""}, rangeInterval},
 		"history": {func(s *Set) Duty { s.History.OnApplied(true, true); return s.History },
 			&catalog.HistoryStatus{Budgets: []catalog.HistoryBudget{{Oldest: time.Unix(1, 0)}}}, minHistoryCheck},
 	} {

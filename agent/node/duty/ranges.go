@@ -1,6 +1,7 @@
 package duty
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,7 +10,8 @@ import (
 )
 
 // rangeWriter writes the configured ranges of virtual IPs once all servers have the same, so that they do not change
-// with the leader. It checks them periodically, because a restore resets them.
+// with the leader. It checks them periodically, because a restore resets them. A family without a setting keeps its
+// range.
 type rangeWriter struct {
 	base
 	otherRanges func() (name string, found bool)
@@ -26,11 +28,15 @@ func (w *rangeWriter) Lead(l Leadership) {
 
 func (w *rangeWriter) Tick(l Leadership) {
 	w.at = never
-	wanted := w.cfg.VirtualRanges
 	later := func(l Leadership, _ *wire.Response) { w.at = l.Now() + rangeInterval }
 	l.Read(&catalog.VirtualRangesQuery{}, func(l Leadership, resp *wire.Response) {
-		if resp.Code != wire.OK || slices.Equal(resp.Answer.Value.([]string), []string{wanted.IPv4, wanted.IPv6}) ||
-			!w.allAgree() {
+		if resp.Code != wire.OK {
+			later(l, resp)
+			return
+		}
+		stored, set := resp.Answer.Value.([]string), w.cfg.VirtualRanges
+		wanted := catalog.VirtualRanges{IPv4: cmp.Or(set.IPv4, stored[0]), IPv6: cmp.Or(set.IPv6, stored[1])}
+		if slices.Equal(stored, []string{wanted.IPv4, wanted.IPv6}) || !w.allAgree() {
 			later(l, resp)
 			return
 		}

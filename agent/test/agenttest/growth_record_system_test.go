@@ -121,11 +121,15 @@ type effort struct {
 func newWideEstate(w *World, parts int) *estate {
 	e := newEstate(w, 2)
 	e.values["busy"], e.values["holder"] = "home", e.values["session"]
+	e.manage(`PUT /v1/config {"Kind":"history"}`)
+	e.manage(`PUT /v1/config {"Kind":"service-defaults","Name":"web","Protocol":"tcp"}`)
+	e.manage(`PUT /v1/config {"Kind":"service-defaults","Name":"undone"}`)
 	e.values["early"] = fmt.Sprint(e.lastRecord("kind=entry").Index)
-	e.values["before"] = e.values["early"]
 	for i := range parts {
 		e.add(eachPart, i)
 	}
+	e.values["before"] = fmt.Sprint(e.lastRecord("kind=key").Index)
+	e.setKeys("large/", fewParts, 1, 'a')
 	for _, request := range longSubjects {
 		e.manage(repeatedPart.ReplaceAllStringFunc(request, func(part string) (all string) {
 			for i := range parts {
@@ -176,8 +180,10 @@ func (e *estate) workOnSubjects(measure func(name string, flat bool, work func()
 		measure(fmt.Sprintf("%T", cmd), false, func() {
 			batch := e.meter.NewBatch()
 			defer batch.Close()
-			_, _, err := catalog.ApplyFrom(batch, 1<<30, catalog.Origin{Time: time.Now()}, cmd, nil)
+			result, _, err := catalog.ApplyFrom(batch, 1<<30, catalog.Origin{Time: time.Now()}, cmd, nil)
 			require.NoError(e.w, err)
+			_, needsLogin := cmd.(*catalog.Logout)
+			assert.True(e.w, result.OK || needsLogin, "%T has no effect: %s", cmd, result.Err)
 		})
 	}
 }

@@ -38,9 +38,7 @@ var meshCaller = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transpo
 // TestMeshOfConsul2MigratesAndRollsBack has TLS, ACLs, an API gateway, named ports and a range of virtual addresses.
 // Consul's client agent and its Envoys keep running. No call may fail, and each set of servers has to take a new route.
 func TestMeshOfConsul2MigratesAndRollsBack(t *testing.T) {
-	if *consul2 == "" {
-		need.Missing(t, "-consul2", "the flag is not given")
-	}
+	need.Flag(t, "consul2")
 	need.Program(t, "iptables")
 	if !testcluster.InNamespace(t) {
 		return

@@ -95,10 +95,10 @@ func Root(t testing.TB) {
 	}
 }
 
-// Flag asks for a boolean flag of the test binary.
+// Flag asks for a flag of the test binary that is off or empty by default.
 func Flag(t testing.TB, name string) {
 	t.Helper()
-	if flag.Lookup(name).Value.String() != "true" {
+	if f := flag.Lookup(name); f.Value.String() == f.DefValue {
 		Missing(t, "-"+name, "the flag is not given")
 	}
 }

@@ -191,7 +191,10 @@ func LoadKnown(path string) (list Known, err error) {
 func (k Known) Reason(file string, d *Difference) string {
 	fits := func(want, is string) bool { return want == "*" || want == is }
 	for _, l := range k {
-		if l.file == file && fits(l.kind, d.Type) && fits(l.name, d.Name) {
+		name, fields, _ := strings.Cut(l.name, "@")
+		inField := regexp.MustCompile(`^[^ ]*(` + fields + `):`).MatchString
+		if l.file == file && fits(l.kind, d.Type) && fits(name, d.Name) &&
+			(fields == "" || !slices.ContainsFunc(d.Lines, func(line string) bool { return !inField(line) })) {
 			return l.reason
 		}
 	}
@@ -237,6 +240,11 @@ func tidy(v any) any {
 			case key == "routes":
 				routes, _ := value.([]any)
 				out[key] = tidy(slices.DeleteFunc(slices.Clone(routes), confines))
+			case key == "filter_chains": // in any order
+				chains, _ := tidy(value).([]any)
+				match := func(chain any) string { return fmt.Sprint(chain.(map[string]any)["filter_chain_match"]) }
+				slices.SortStableFunc(chains, func(a, b any) int { return strings.Compare(match(a), match(b)) })
+				out[key] = chains
 			case key == "private_key":
 				out[key] = "[redacted]"
 			case key == "domains": // in any order
