@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -144,8 +145,15 @@ func (l *State) dropSidecars(parent string) {
 		return s != nil && s.def.SidecarOf == parent
 	})
 	l.forgetServices(func(s standbyService) bool { return s.def.SidecarOf == parent })
-	for _, id := range sortedKeys(l.services) {
-		if s := l.service(id); s != nil && keyOf(s.def.SidecarOf) == keyOf(parent) && !l.hasService(s.def.SidecarOf) {
+	var sidecars []key
+	for id, s := range l.services {
+		if keyOf(s.def.SidecarOf) == keyOf(parent) {
+			sidecars = append(sidecars, id)
+		}
+	}
+	slices.Sort(sidecars)
+	for _, id := range sidecars {
+		if s := l.service(id); s != nil && !l.hasService(s.def.SidecarOf) {
 			l.dropService(id)
 		}
 	}

@@ -326,6 +326,9 @@ var allowed = []string{
 	"ACLToken.LastUsedTime is unknown",
 	"ACLTokenListEntry.LastUsedTime is unknown",
 	"ACLTokenExpanded.LastUsedTime is unknown",
+	"APIGatewayConfigEntry.TLS is missing", // the difference unused-recent-fields
+	"HTTPFilters.ExtAuthz is missing",
+	"HTTPFilters.ExtProc is missing",
 }
 
 func typeOf(into any) reflect.Type {
