@@ -9,7 +9,7 @@ import (
 )
 
 // assumptions says how the inputs were read, what the model assumes, and which defaults apply.
-func (r report) assumptions() string {
+func (r report) assumptions() section {
 	var sentences []string
 	cells := map[string]int{} // in which a sentence holds
 	for _, c := range r.Cells {
@@ -21,17 +21,17 @@ func (r report) assumptions() string {
 			}
 		}
 	}
-	lines := []string{"Inputs and assumptions:"}
+	s := section{Heading: "Inputs and assumptions"}
 	for _, sentence := range sentences {
 		if cells[sentence] < len(r.Cells) {
 			sentence += " (In some rows.)"
 		}
-		lines = append(lines, item(sentence))
+		s.Items = append(s.Items, sentence)
 	}
 	if defaults := r.defaults(); defaults != nil {
-		lines = append(lines, item("Defaults: "+r.label(defaults)))
+		s.Items = append(s.Items, "Defaults: "+r.label(defaults))
 	}
-	return strings.Join(lines, "\n")
+	return s
 }
 
 // defaults has the values that nobody chose. If they differ between cells, it lists up to three.

@@ -71,7 +71,11 @@ func (r report) footnotes(cells []*study.Cell) (lines []string) {
 		lines = append(lines, "Note: "+strings.Join(clauses, ", and ")+".")
 	}
 	if slices.ContainsFunc(cells, (*study.Cell).InRealTime) {
-		lines = append(lines, "On sockets, all times are stretched by time-scale, and scaled back here. "+socketsConfirm)
+		findings := socketsConfirm
+		for _, s := range r.againstSockets() {
+			findings = strings.Join(s.Items, " ")
+		}
+		lines = append(lines, "On sockets, all times are stretched by time-scale, and scaled back here. "+findings)
 	}
 	if !r.capacity {
 		return lines

@@ -51,6 +51,9 @@ type point struct {
 	across *stats.Estimate // x with its interval, if x is a measure
 	// An overloaded point has no value, and lies on the upper edge.
 	unsafe, troubled, overloaded bool
+	// peak tells that it has the highest throughput of all loads.
+	peak  bool
+	label string
 }
 
 // mark is a published figure. It holds for each x if that is NaN.
@@ -97,13 +100,24 @@ func (r report) chart(plot study.Plot) *chart {
 		place = c.layOut(along, cells)
 		r.addPoints(c, plot, name, func(cell *study.Cell) float64 { return place[cell.Label.Get(along.Name)] })
 	}
-	c.footnotes = r.footnotes(cells)
+	if m.Name == study.Requests || r.Across(plot) == study.Requests {
+		c.footnotes = append(r.peakNotes(cells), c.footnotes...)
+	}
+	c.footnotes = append(c.footnotes, r.footnotes(cells)...)
 	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells, q, r.Across(plot)), slices.ContainsFunc(cells, isUnsafe)
 	for i, cell := range cells {
 		if isUnsafe(cell) && (kind == "cdf" || kind == "series") {
 			c.curves[i].note += " " + unsafeMark
 		}
 	}
+	r.addMarks(c, plot, name, place)
+	return c
+}
+
+// addMarks adds the published figures. place has where each value of the plot's dimension lies.
+func (r report) addMarks(c *chart, plot study.Plot, name func(*study.Cell) string, place map[string]float64) {
+	_, along := r.Shape(plot)
+	q, cells := r.settled(plot.Quantity), r.Select(plot.Where)
 	for _, f := range r.Published {
 		if r.Across(plot) != "" {
 			r.markAcross(c, plot, f, name)
@@ -126,15 +140,19 @@ func (r report) chart(plot study.Plot) *chart {
 	if r.Across(plot) != "" && c.marks != nil {
 		c.footnotes = append(c.footnotes, "A cross has one published coordinate. Its other coordinate is that of our point.")
 	}
-	return c
 }
 
 // addPoints gives each cell of lines or bars its point. place returns where a cell lies along the plot's dimension.
 func (r report) addPoints(c *chart, plot study.Plot, name func(*study.Cell) string, place func(*study.Cell) float64) {
 	q, across := r.settled(plot.Quantity), r.settled(study.Quantity{Measure: r.Across(plot)})
+	_, along := r.Shape(plot)
 	if across.Measure != "" {
 		c.x.label, c.x.ticks = r.name(across.Measure)+" ("+r.describe(across)+")", nil
 	}
+	if across.Measure != "" && along.Name != "" {
+		c.footnotes = append(c.footnotes, "The number beside a point is its value of "+along.Name+".")
+	}
+	hasPeaks := along.Name == r.Loads().Name && (q.Measure == study.Requests || across.Measure == study.Requests)
 	for _, cell := range r.Select(plot.Where) {
 		p := point{x: place(cell), order: place(cell), Estimate: r.estimate(q, cell), unsafe: isUnsafe(cell),
 			troubled: r.troubles(cell) != "", overloaded: unbounded(q.Measure, cell) > 0}
@@ -142,10 +160,13 @@ func (r report) addPoints(c *chart, plot study.Plot, name func(*study.Cell) stri
 			p.Value = study.Never
 		}
 		if across.Measure != "" {
-			p.across = new(r.estimate(across, cell))
+			p.across, p.label = new(r.estimate(across, cell)), study.Printable(cell.Label.Get(along.Name))
 			if p.x = p.across.Value; math.IsNaN(p.x) {
 				p.Value = math.NaN()
 			}
+		}
+		if peak := r.peakLabel(cell); peak != "" && hasPeaks {
+			p.peak, p.label = true, strings.TrimPrefix(p.label+", "+peak, ", ")
 		}
 		if curve := c.add(name(cell), p); cell.InRealTime() && cell.Label.Has(study.RunOn) {
 			curve.prediction = new(name(&study.Cell{Label: cell.Label.With(study.Pair{Name: study.RunOn, Value: study.OnSimulator})}))

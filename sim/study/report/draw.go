@@ -148,6 +148,9 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 			f.line(curvePen(i), points)
 		}
 	}
+	if c.kind == "lines" {
+		c.drawLabels(f)
+	}
 	for _, m := range c.marks {
 		line, glyph := publishedLevel.line, publishedPoint.glyph
 		if m.curve >= 0 && c.kind != "bars" {
@@ -196,6 +199,9 @@ func (f frame) dots(p pen, points []point, nth int) {
 			f.FillText(note, beside, short(at.Value))
 		case at.x < f.x.Min:
 			f.FillText(note, beside, "at "+short(at.x))
+		}
+		if at.peak {
+			glyph.Radius = max(glyph.Radius, 4)
 		}
 		if f.DrawGlyphNoClip(glyph, place); at.unsafe {
 			f.DrawGlyphNoClip(unsafePoint.glyph, place)

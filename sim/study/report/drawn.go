@@ -26,7 +26,7 @@ func (r report) drawn() (all []study.Dimension) {
 }
 
 // byDrawn repeats the table with a row for each value that the seeds chose, because a mean would hide the differences.
-func (r report) byDrawn() (tables []string) {
+func (r report) byDrawn() (tables []section) {
 	for _, d := range r.drawn() {
 		slices.Sort(d.Values)
 		split := *r.Plan
@@ -42,7 +42,7 @@ func (r report) byDrawn() (tables []string) {
 		}
 		if len(rows) > len(r.Cells) {
 			more := report{Plan: &split, capacity: r.capacity}.tables(rows)
-			more[0] = "The same runs by " + d.Name + ":\n" + more[0]
+			more[0].Heading = "The same runs by " + d.Name
 			tables = append(tables, more...)
 		}
 	}

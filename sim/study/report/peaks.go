@@ -10,14 +10,20 @@ import (
 	"concord/sim/study"
 )
 
-// peaks has a row for each curve, that is, for the cells that differ only in their load.
-func (r report) peaks() []string {
+// peak is the highest throughput of a curve, that is, of the cells that differ only in their load.
+type peak struct {
+	curve           []*study.Cell
+	top             *study.Cell
+	name, at, limit string
+	rising          bool
+	uses            []study.Utilization
+}
+
+func (r report) findPeaks() (peaks []peak) {
 	if !r.capacity || !r.has(study.Requests) {
 		return nil
 	}
 	load := r.Loads()
-	rows := [][]string{{"", "peak", "at", "limit", "messages", "bytes"}, {"", "per s", "", "", "per request", "per request"}}
-	var hosts, reads []string
 	for _, first := range r.Cells {
 		rest := first.Label.Without(load.Name)
 		curve := slices.DeleteFunc(slices.Clone(r.Cells), func(c *study.Cell) bool {
@@ -29,30 +35,73 @@ func (r report) peaks() []string {
 		if curve[0] != first || math.IsNaN(r.mean(study.Requests, top)) {
 			continue
 		}
-		name, at := r.label(rest), "the only load"
+		p := peak{curve: curve, top: top, name: r.label(rest), at: "the only load", uses: usesOf(top)}
+		p.limit = limit(p.uses, firstOverloaded(curve, load))
 		if load.Values != nil {
-			at = load.Name + "=" + top.Label.Get(load.Name)
-		}
-		if r.troubles(top) == "" && r.stillRising(top, curve) {
-			at += " (still rising)"
+			p.at = load.Name + "=" + top.Label.Get(load.Name)
 		}
 		if troubles := r.troubles(top); troubles != "" {
-			at += " (" + troubles + ")"
+			p.at += " (" + troubles + ")"
+		} else if p.rising = r.stillRising(top, curve); p.rising {
+			p.at += " (still rising)"
 		}
 		if slices.ContainsFunc(curve, isUnsafe) {
-			at += " " + unsafeMark
+			p.at += " " + unsafeMark
 		}
-		uses := usesOf(top)
-		rows = append(rows, []string{name, short(r.mean(study.Requests, top)), at, limit(uses, firstOverloaded(curve, load)),
-			short(r.mean(study.MessagesPerRequest, top)), short(r.mean(study.BytesPerRequest, top))})
-		hosts = append(hosts, item(strings.TrimPrefix(name+": ", ": ")+busiest(uses)))
+		peaks = append(peaks, p)
 	}
-	for _, way := range r.reads(r.Cells) {
-		reads = append(reads, item(way))
+	return peaks
+}
+
+// peakSections have a row for each peak.
+func (r report) peakSections() []section {
+	if r.peaks == nil {
+		return nil
 	}
-	return []string{"The highest throughput, and what limits it:\n" + align(rows),
-		"The busiest host of each role at that load:\n" + strings.Join(hosts, "\n"),
-		"How each protocol reads:\n" + strings.Join(reads, "\n")}
+	rows := [][]string{{"", "peak", "at", "limit", "messages", "bytes"}, {"", "per s", "", "", "per request", "per request"}}
+	var hosts []string
+	for _, p := range r.peaks {
+		rows = append(rows, []string{p.name, short(r.mean(study.Requests, p.top)), p.at, p.limit,
+			short(r.mean(study.MessagesPerRequest, p.top)), short(r.mean(study.BytesPerRequest, p.top))})
+		hosts = append(hosts, strings.TrimPrefix(p.name+": ", ": ")+busiest(p.uses))
+	}
+	return []section{table("The highest throughput, and what limits it", rows, 2),
+		{Heading: "The busiest host of each role at that load", Items: hosts},
+		{Heading: "How each protocol reads", Items: r.reads(r.Cells)}}
+}
+
+// peakNotes stand below a plot of the throughput of some cells.
+func (r report) peakNotes(cells []*study.Cell) (lines []string) {
+	const most = 24
+	for _, p := range r.peaks {
+		if !slices.ContainsFunc(p.curve, func(c *study.Cell) bool { return slices.Contains(cells, c) }) {
+			continue
+		}
+		if len(lines) == most {
+			return append(lines, "The peaks of the other curves stand below the table.")
+		}
+		limit := "Limit: " + p.limit
+		if strings.Contains(p.limit, ": ") { // such as "not reached: disk of a, 50 %"
+			limit = "Limit " + p.limit
+		}
+		lines = append(lines, fmt.Sprintf("%s: peak %s per s at %s. %s. %s messages and %s bytes per request.",
+			cmp.Or(p.name, "Throughput"), short(r.mean(study.Requests, p.top)), p.at, limit,
+			short(r.mean(study.MessagesPerRequest, p.top)), short(r.mean(study.BytesPerRequest, p.top))))
+	}
+	return lines
+}
+
+// peakLabel returns what stands beside the point of a cell that is the peak of several loads, or else "".
+func (r report) peakLabel(c *study.Cell) string {
+	i := slices.IndexFunc(r.peaks, func(p peak) bool { return p.top == c && len(p.curve) > 1 })
+	if i < 0 {
+		return ""
+	}
+	word := "peak"
+	if r.peaks[i].rising {
+		word = "still rising"
+	}
+	return word + ": " + short(r.mean(study.Requests, c)) + " per s"
 }
 
 func firstOverloaded(curve []*study.Cell, load study.Dimension) string {

@@ -21,6 +21,7 @@ type File struct{ Name, Text string }
 func Files(name string, p *study.Plan, draw DrawCommand) []File {
 	r := report{Plan: p, draw: draw}
 	r.capacity = r.aboutCapacity()
+	r.peaks = r.findPeaks()
 	files := []File{{name + ".txt", r.text()}, {name + "-runs.csv", r.runs()}}
 	if slices.ContainsFunc(r.measured(), func(m study.Measure) bool { return m.OverTime }) {
 		files = append(files, File{name + "-series.csv", r.series()})
@@ -55,6 +56,7 @@ type report struct {
 	*study.Plan
 	draw     DrawCommand
 	capacity bool // see aboutCapacity
+	peaks    []peak
 }
 
 // latencyAgainstThroughput is among the default plots of a study that raises the load of hosts with costs.

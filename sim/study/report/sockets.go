@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"concord/sim/study"
 	"concord/sim/study/stats"
@@ -14,7 +13,7 @@ const socketsConfirm = "Agreement on sockets confirms the model of queues and ba
 	"real transport. It does not confirm the costs, because the processes sleep for the modelled costs."
 
 // againstSockets compares each cell on sockets with the simulator's prediction.
-func (r report) againstSockets() []string {
+func (r report) againstSockets() []section {
 	rows := [][]string{{"", "requests per s", "", "", "latency, ms"}, {"", "simulator", "sockets", "", "simulator", "sockets"}}
 	const agreement = 10 // percent
 	disagrees, missing := false, false
@@ -45,18 +44,19 @@ func (r report) againstSockets() []string {
 	if len(rows) == 2 {
 		return nil
 	}
-	lines := []string{"Sockets against the simulator:", align(rows)}
+	s := table("Sockets against the simulator", rows, 2)
 	if disagrees {
-		lines = append(lines, item(fmt.Sprintf("Warning: a throughput differs by more than %d %%. A busy machine causes that "+
-			"too, so end other programs, or raise time-scale.", agreement)))
+		s.Items = append(s.Items, fmt.Sprintf("Warning: a throughput differs by more than %d %%. A busy machine causes that "+
+			"too, so end other programs, or raise time-scale.", agreement))
 	}
 	if missing {
-		lines = append(lines, item("Warning: a run has no throughput, so the comparison is incomplete."))
+		s.Items = append(s.Items, "Warning: a run has no throughput, so the comparison is incomplete.")
 	}
 	if !disagrees && !missing {
-		lines = append(lines, item(fmt.Sprintf("All throughputs agree within %d %%.", agreement)))
+		s.Items = append(s.Items, fmt.Sprintf("All throughputs agree within %d %%.", agreement))
 	}
-	return []string{strings.Join(append(lines, item(socketsConfirm)), "\n")}
+	s.Items = append(s.Items, socketsConfirm)
+	return []section{s}
 }
 
 func (r report) valueOf(measure string, c *study.Cell) string {

@@ -36,7 +36,7 @@ func TestOnlyMeasuredThroughputsAgree(t *testing.T) {
 			{Label: study.Words("run-on=simulator"), Setup: &flawed{}, Runs: c.simulator},
 			{Label: study.Words("run-on=sockets"), Setup: &onSockets{}, Runs: c.sockets},
 		}}}
-		text := strings.Join(r.againstSockets(), "")
+		text := r.againstSockets()[0].String()
 		var found []string
 		for _, finding := range []string{agree, differs, missing} {
 			if strings.Contains(text, finding) {

@@ -23,9 +23,18 @@ func (r report) text() string {
 		head = append(head, strings.TrimSpace(study.Printable(line)))
 	}
 	head = append(head, study.Printable(r.method()))
-	parts := slices.Concat([]string{strings.Join(head, "\n"), r.assumptions()}, r.tables(r.Cells), r.byDrawn(),
-		r.peaks(), r.againstSockets(), r.published(), r.verdicts(), r.notes())
+	parts := []string{strings.Join(head, "\n")}
+	for _, s := range slices.Concat([]section{r.assumptions()}, r.results(), []section{{Lines: r.verdicts()}, {Lines: r.notes()}}) {
+		if text := s.String(); text != "" {
+			parts = append(parts, text)
+		}
+	}
 	return strings.Join(parts, "\n\n") + "\n"
+}
+
+// results are the tables, with the lists that belong to them.
+func (r report) results() []section {
+	return slices.Concat(r.tables(r.Cells), r.byDrawn(), r.peakSections(), r.againstSockets(), r.published())
 }
 
 // method says what all runs have in common.
@@ -62,7 +71,7 @@ func (r report) label(settings study.Pairs) string {
 }
 
 // tables has a row for each of some cells.
-func (r report) tables(cells []*study.Cell) (tables []string) {
+func (r report) tables(cells []*study.Cell) (tables []section) {
 	labels := [][]string{r.dimensionNames(), make([]string, len(r.Dimensions))}
 	for i, d := range r.Dimensions {
 		if r.Of.IsPercent(d.Name) {
@@ -73,19 +82,19 @@ func (r report) tables(cells []*study.Cell) (tables []string) {
 		labels = append(labels, values(c.Label))
 	}
 	rows := labels
-	aligned := func(rows [][]string) string { return align(withVerdicts(r.withTroubles(rows, cells), cells)) }
+	complete := func(rows [][]string) section { return table("", withVerdicts(r.withTroubles(rows, cells), cells), 2) }
 	for _, q := range r.columns() {
 		q = r.settled(q)
 		column := []string{r.name(q.Measure), r.describe(q)}
 		for _, c := range cells {
 			column = append(column, r.cellOf(q, c))
 		}
-		if len(rows[0]) > len(r.Dimensions) && width(aligned(beside(rows, column))) > pageWidth {
-			tables, rows = append(tables, aligned(rows)), labels
+		if len(rows[0]) > len(r.Dimensions) && width(complete(beside(rows, column)).String()) > pageWidth {
+			tables, rows = append(tables, complete(rows)), labels
 		}
 		rows = beside(rows, column)
 	}
-	return append(tables, aligned(rows))
+	return append(tables, complete(rows))
 }
 
 func beside(rows [][]string, column []string) (wider [][]string) {
@@ -149,7 +158,7 @@ func cell(e stats.Estimate) string {
 }
 
 // published has a row for each published figure, and a column for each cell that it is compared with.
-func (r report) published() []string {
+func (r report) published() []section {
 	if r.Published == nil {
 		return nil
 	}
@@ -182,7 +191,7 @@ func (r report) published() []string {
 		}
 		rows = append(rows, append(row, f.Source))
 	}
-	return []string{align(rows)}
+	return []section{table("", rows, 1)}
 }
 
 // quantity is what a paper reports. That does not depend on our runs.
@@ -220,9 +229,7 @@ func compared(e stats.Estimate, f study.Published) string {
 
 // notes say what a reader must know before trusting the table.
 func (r report) notes() (notes []string) {
-	if done := count(ended, r.Cells...); done < r.Total() {
-		notes = append(notes, fmt.Sprintf("Incomplete: only %d of %d runs have ended.", done, r.Total()))
-	}
+	notes = r.incomplete(r.Cells)
 	censored := func(m study.Measure) bool { return r.any(m.Name, func(v float64) bool { return v == study.Never }) }
 	if slices.ContainsFunc(r.Of.Measures, censored) {
 		notes = append(notes, "A censored run ended before the event happened. It counts as longer than all others.")
@@ -230,18 +237,31 @@ func (r report) notes() (notes []string) {
 	for _, m := range Unmeasured(r.Plan) {
 		notes = append(notes, fmt.Sprintf("Warning: no run measured %s. It does not apply to these settings.", m))
 	}
-	notes = slices.Concat(notes, r.warnings(r.Cells), r.doubts())
+	return slices.Concat(notes, r.warnings(r.Cells), r.doubts(), r.twins(r.Cells))
+}
+
+// incomplete returns a warning if runs of some cells have not ended.
+func (r report) incomplete(cells []*study.Cell) []string {
+	if done, all := count(ended, cells...), len(cells)*r.Seeds; done < all {
+		return []string{fmt.Sprintf("Incomplete: only %d of %d runs have ended.", done, all)}
+	}
+	return nil
+}
+
+// twins returns a warning for each group among some cells whose runs were the same.
+func (r report) twins(cells []*study.Cell) (lines []string) {
 	for _, twins := range r.Twins() {
 		var labels []string
 		for _, c := range twins {
-			labels = append(labels, "("+study.Printable(c.Label.String())+")")
+			if slices.Contains(cells, c) {
+				labels = append(labels, "("+study.Printable(c.Label.String())+")")
+			}
 		}
-		notes = append(notes, "Warning: the settings made no difference, for any seed: "+strings.Join(labels, " = "))
+		if len(labels) > 1 {
+			lines = append(lines, "Warning: the settings made no difference, for any seed: "+strings.Join(labels, " = "))
+		}
 	}
-	if notes == nil {
-		return nil
-	}
-	return []string{strings.Join(notes, "\n")}
+	return lines
 }
 
 // doubts are the warnings of percentiles and of regions, each once.
@@ -252,9 +272,7 @@ func (r report) doubts() (all []string) {
 	for _, plot := range r.Plots {
 		all = append(all, r.tooFew(plot.Quantity))
 	}
-	for _, c := range r.Cells {
-		all = append(all, emptyRegions(c.Setup))
-	}
+	all = append(all, emptyRegions(r.Cells)...)
 	slices.Sort(all)
 	return slices.DeleteFunc(slices.Compact(all), func(text string) bool { return text == "" })
 }
@@ -274,21 +292,24 @@ func (r report) tooFew(q study.Quantity) string {
 	return ""
 }
 
-// emptyRegions returns a warning if a matrix has more regions than there are hosts, or else "".
-func emptyRegions(setup study.Setup) string {
-	s, ok := setup.(interface {
-		study.Sized
-		Regions() (string, int)
-	})
-	if !ok {
-		return ""
+// emptyRegions returns a warning for each matrix of some cells that has more regions than there are hosts.
+func emptyRegions(cells []*study.Cell) (lines []string) {
+	for _, c := range cells {
+		s, ok := c.Setup.(interface {
+			study.Sized
+			Regions() (string, int)
+		})
+		if !ok {
+			continue
+		}
+		_, hosts := s.Size()
+		if file, regions := s.Regions(); regions > hosts {
+			lines = append(lines, fmt.Sprintf("Warning: %d hosts use only the first %[1]d of the %d regions of %s.", hosts,
+				regions, study.Printable(file)))
+		}
 	}
-	_, hosts := s.Size()
-	if file, regions := s.Regions(); regions > hosts {
-		return fmt.Sprintf("Warning: %d hosts use only the first %[1]d of the %d regions of %s.", hosts, regions,
-			study.Printable(file))
-	}
-	return ""
+	slices.Sort(lines)
+	return slices.Compact(lines)
 }
 
 // Unmeasured returns the measures that the study asks for, but no run reports.

@@ -94,24 +94,24 @@ func (r report) violation(c *study.Cell) (summary, detail, command string) {
 	return study.Printable(summary), study.Printable(v.Detail), study.Printable(command)
 }
 
-// verdicts is the paragraph below the tables, if there is one.
-func (r report) verdicts() []string {
-	text := verdict(r.Cells)
-	if text == "" {
-		return nil
+// verdicts are the lines below the tables: the verdict, and the first violation of each unsafe cell.
+func (r report) verdicts() (lines []string) {
+	if text := verdict(r.Cells); text != "" {
+		lines = append(lines, text)
 	}
 	for _, c := range r.Cells {
 		if isUnsafe(c) {
 			summary, detail, command := r.violation(c)
-			text += fmt.Sprintf("\n%s\n  %s\n  %s", summary, detail, command)
+			lines = append(lines, summary, "  "+detail, "  "+command)
 		}
 	}
-	return []string{text}
+	return lines
 }
 
 // cautions stand below a plot of some cells, because a plot is often seen without its table.
 func (r report) cautions(cells []*study.Cell, q study.Quantity, across string) (lines []string) {
 	const most = 8
+	lines = r.incomplete(cells)
 	for _, c := range cells {
 		if isUnsafe(c) {
 			summary, _, command := r.violation(c)
@@ -127,7 +127,8 @@ func (r report) cautions(cells []*study.Cell, q study.Quantity, across string) (
 	if lacking != nil {
 		lines = append(lines, study.Printable("Warning: only some runs have "+q.Measure+" "+strings.Join(lacking, ", ")))
 	}
-	if lines = append(lines, r.warnings(cells, q.Measure, q.PercentOf.Get("measure"), across)...); len(lines) > most {
+	lines = slices.Concat(lines, r.warnings(cells, q.Measure, q.PercentOf.Get("measure"), across), emptyRegions(cells), r.twins(cells))
+	if len(lines) > most {
 		return append(lines[:most], "More violations or warnings stand below the table.")
 	}
 	return lines

@@ -49,6 +49,10 @@ func flawedFiles(t *testing.T, file string) map[string]string {
 	p, err := flawedPlan(t, file)
 	require.NoError(t, err)
 	require.NoError(t, p.Run(t.Context(), 1, func(int) {}))
+	return filesOf(p)
+}
+
+func filesOf(p *study.Plan) map[string]string {
 	files := map[string]string{}
 	for _, f := range Files("x", p, func(row int, seed uint64) string { return fmt.Sprintf("draw %d:%d", row, seed) }) {
 		files[f.Name] = f.Text
