@@ -107,13 +107,12 @@ type Host interface {
 	Stop(error)
 }
 
-// Charger is a Host with a model of the node's CPU time. See [Env.Charge].
-type Charger interface{ Charge(time.Duration) }
-
 // Env is all that a node may use of the world.
 type Env struct {
 	Host
-	// Self is this node's address. Peers are the sorted addresses of all nodes, including Self.
+	// Self is this node's address. Peers are the addresses of all nodes, including Self, in the same order at each node.
+	// The runner and the lab sort them. A study lists them by the numbers of its hosts, which its regions and events
+	// follow. Nodes may share Peers, so change only a copy.
 	Self  Addr
 	Peers []Addr
 	Rand  *prng.Rand
@@ -126,14 +125,6 @@ type Env struct {
 
 // Send sends a message to a node, which may be this node itself. The message must not be changed afterwards.
 func (e *Env) Send(to Addr, message []byte) { e.SendOn(transport.Ordinary, to, message) }
-
-// Charge tells a study that the node computes for a time, as it would to verify a signature. The node's later effects
-// and inputs wait until that time has passed. The runner and the lab ignore Charge.
-func (e *Env) Charge(work time.Duration) {
-	if c, ok := e.Host.(Charger); ok {
-		c.Charge(work)
-	}
-}
 
 // SendJSON sends a value as JSON, which the lab's traces can show. Only exported fields are sent.
 func (e *Env) SendJSON(to Addr, v any) {

@@ -21,7 +21,7 @@ type Config struct {
 	protocol.Timeouts
 	// StepDown makes a leader a follower when it learns of a higher ballot. Otherwise it tries a still higher one, like
 	// the president in "The Part-Time Parliament", until it gets the heartbeat of a later leader.
-	StepDown bool
+	StepDown bool `about:"a leader that learns of a higher ballot follows; off: it tries a still higher ballot"`
 
 	bug bool // a new leader keeps the values in its own log, whatever other acceptors have accepted
 }

@@ -23,9 +23,9 @@ import (
 // Config chooses a variant.
 type Config struct {
 	// Groups is the number of relay groups. With 0, each follower is a group of its own, which is plain Paxos.
-	Groups int
+	Groups int `about:"relay groups; none: the leader sends to each follower itself, as in Paxos"`
 	// FixedRelays makes the first node of each group its only relay.
-	FixedRelays bool
+	FixedRelays bool `about:"the first node of each group is its only relay"`
 }
 
 // patience is the time after which a relay returns the votes that it has, and the leader draws other relays.

@@ -125,6 +125,7 @@ func (w *World) Post(from *Host, s *gossip.Send) {
 	m := &letter{from: int32(from.index), life: from.life, stream: s.Stream, source: from.addr, to: s.To,
 		payload: s.Payload, answer: s.Conn != 0}
 	leave, to := max(w.Now(), from.muted, from.blocked), w.hostAt(s.To)
+	size := len(s.Payload) + w.HeaderBytes
 	if w.Tap != nil {
 		m.number = w.Tap.Sent(from, to, s)
 	}
@@ -133,8 +134,8 @@ func (w *World) Post(from *Host, s *gossip.Send) {
 	}
 	if s.Stream {
 		w.sent.Streams++
-		w.sent.StreamBytes += uint64(len(s.Payload))
-		queued := w.net.Enqueue(w.route(from, to), len(s.Payload)) - w.Now()
+		w.sent.StreamBytes += uint64(size)
+		queued := w.net.Enqueue(w.route(from, to), size) - w.Now()
 		w.carry(m, leave+queued+w.net.Delay(w.route(from, to))+w.retransmit(m, w.route(from, to)))
 		return
 	}
@@ -142,8 +143,8 @@ func (w *World) Post(from *Host, s *gossip.Send) {
 		from.spoke[int32(to.index)] = true
 	}
 	w.sent.Datagrams++
-	w.sent.DatagramBytes += uint64(len(s.Payload))
-	delays := w.net.Datagram(w.route(from, to), len(s.Payload))
+	w.sent.DatagramBytes += uint64(size)
+	delays := w.net.Datagram(w.route(from, to), size)
 	for _, d := range delays {
 		w.carry(m, leave+d)
 	}

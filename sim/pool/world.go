@@ -34,6 +34,8 @@ type Options struct {
 	Net virtual.Quality
 	// LoseStreams makes a connection time out when six tries in a row are lost, and lets its end be lost too.
 	LoseStreams bool
+	// HeaderBytes is added to the size of each message, for the bandwidth and the traffic.
+	HeaderBytes int
 	// Distance, if not nil, is what a message between two machines takes besides.
 	Distance func(from, to *Host) time.Duration
 	// Key encrypts the pool; "": it is not encrypted.

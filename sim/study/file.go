@@ -130,15 +130,17 @@ func (p *Plan) File() (string, error) {
 	fmt.Fprintf(&b, "\n# The results beside this file are those of study %08x.\n",
 		crc32.ChecksumIEEE([]byte(withoutCommit(b.String()))))
 	b.WriteString("# The other settings had these values. To change one, add it to 'settings'.\n")
-	for _, setting := range p.Of.Settings() {
-		var values []string
-		for _, c := range p.Cells {
-			if v := setting.Get(c.Setup); !slices.Contains(values, v) {
-				values = append(values, v)
+	values := map[string][]string{}
+	for _, c := range p.Cells {
+		for _, one := range p.Of.Choices(c.Setup) {
+			if v := one.Text(); !slices.Contains(values[one.Name], v) {
+				values[one.Name] = append(values[one.Name], v)
 			}
 		}
-		if !s.Settings.Has(setting.Name) && !s.Vary.Has(setting.Name) {
-			fmt.Fprintf(&b, "#   %s: %s\n", setting.Name, Printable(strings.Join(values, ", ")))
+	}
+	for _, name := range p.Of.SettingNames() {
+		if values[name] != nil && !s.Settings.Has(name) && !s.Vary.Has(name) {
+			fmt.Fprintf(&b, "#   %s: %s\n", name, Printable(strings.Join(values[name], ", ")))
 		}
 	}
 	return b.String(), nil
@@ -150,16 +152,15 @@ func withoutCommit(file string) string { return commitLine.ReplaceAllString(file
 
 var defaultLine = regexp.MustCompile(`(?m)^(#   [\w-]+: ).*\n`)
 
-// SameFile tells whether two results of Plan.File are equal, but for their commits, and for settings that did not exist
-// when the first was written.
+// SameFile tells whether two results of Plan.File are equal, but for their commits, the order of the other settings, and
+// the other settings that only one release lists.
 func SameFile(before, now string) bool {
-	now = defaultLine.ReplaceAllStringFunc(now, func(line string) string {
-		if !strings.Contains(before, defaultLine.ReplaceAllString(line, "$1")) {
-			return ""
+	for _, line := range defaultLine.FindAllStringSubmatch(now, -1) {
+		if strings.Contains(before, line[1]) && !strings.Contains(before, line[0]) {
+			return false
 		}
-		return line
-	})
-	return withoutCommit(before) == withoutCommit(now)
+	}
+	return withoutCommit(defaultLine.ReplaceAllString(before, "")) == withoutCommit(defaultLine.ReplaceAllString(now, ""))
 }
 
 var control = regexp.MustCompile(`[\p{Cc}\x{202a}-\x{202e}\x{2066}-\x{2069}\x{fffe}\x{ffff}]`)

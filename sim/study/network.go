@@ -18,13 +18,22 @@ type Network struct {
 	Loss      Percent   `about:"percentage of the packets that are lost; gossip's TCP tries six times, then times out"`
 	Bandwidth Bandwidth `about:"of each host's link in each direction, such as 10Mbit or 500kB a second; none: no limit"`
 
+	HeaderBytes int `about:"added to the size of each message, and of each request and response of a client"`
+
 	LatencyDirection string `options:"from-file,one-way,round-trip" about:"of a matrix; one way if the file does not say"`
 	LatencyUnit      string `options:"from-file,s,ms,us,ns" about:"of a matrix's numbers; ms if the file does not say"`
 }
 
 // networked is a Setup that embeds a Network.
 type networked interface {
-	readMatrix(given func(setting string) bool) error
+	resolveNetwork(given func(setting string) bool) error
+}
+
+func (n *Network) resolveNetwork(given func(string) bool) error {
+	if n.HeaderBytes > maxHeaderBytes {
+		return fmt.Errorf("header-bytes must be at most %d", maxHeaderBytes)
+	}
+	return n.readMatrix(given)
 }
 
 // readMatrix reads the file of latencies. It waits until all settings are stored, because some say how to read it.
@@ -88,7 +97,7 @@ func (n Network) Quality() virtual.Quality {
 	return virtual.Quality{LossPPM: n.Loss.ppm()}
 }
 
-// Apply gives a network these settings, for the hosts from 0 on.
+// Apply gives a network these settings, for the hosts from 0 on. The subject itself adds HeaderBytes to each size.
 func (n Network) Apply(to *virtual.Network, hosts int) {
 	to.Quality, to.Matrix = n.Quality(), n.Latency.Matrix
 	for host := 0; host < hosts && n.Bandwidth > 0; host++ {
@@ -98,6 +107,9 @@ func (n Network) Apply(to *virtual.Network, hosts int) {
 
 // Regions returns the file of the matrix, and its number of regions.
 func (n Network) Regions() (file string, regions int) { return n.Latency.file, len(n.Latency.Matrix) }
+
+// maxHeaderBytes keeps the sums of sizes from overflowing.
+const maxHeaderBytes = 8 << 20
 
 // Percent is a share from 0 to 100.
 type Percent float64

@@ -24,6 +24,7 @@ func (p *Plan) Run(ctx context.Context, parallel int, progress func(done int)) e
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	defer p.settleTypes()
 	var begun atomic.Int64
 	outcomes := make(chan outcome)
 	work := func() {

@@ -34,6 +34,10 @@ func (s *Subject) setup(values Pairs, files func(name string) (string, error)) (
 		return nil, nil, errors.New("scenario and events are both given: a scenario stands for events, so leave one out")
 	}
 	setup, settings := s.Presets[slices.Index(presets, preset)].New(), s.Settings()
+	values, ofOthers, err := s.choose(setup, values)
+	if err != nil {
+		return nil, nil, err
+	}
 	var single setting.List
 	for _, p := range values.Without(presetName) {
 		if c := setting.Choose(p.Name, p.Value); c.Servers != "" {
@@ -59,7 +63,7 @@ func (s *Subject) setup(values Pairs, files func(name string) (string, error)) (
 			return nil, nil, err
 		}
 	}
-	return setup, idle, s.setServers(setup, single)
+	return setup, append(ofOthers, idle...), s.setServers(setup, single)
 }
 
 func (s *Subject) setServers(setup Setup, single setting.List) error {
@@ -80,7 +84,7 @@ func (s *Subject) setServers(setup Setup, single setting.List) error {
 // resolve completes a Setup whose settings are stored, and returns the given ones that have no effect.
 func resolve(setup Setup, given func(setting string) bool) (idle []NoEffect, err error) {
 	if n, ok := setup.(networked); ok {
-		if idle, err = sift(n.readMatrix(given)); err != nil {
+		if idle, err = sift(n.resolveNetwork(given)); err != nil {
 			return nil, err
 		}
 	}
@@ -100,10 +104,10 @@ func (s *Subject) defaults(setup Setup, given Pairs) (all Pairs) {
 	if !given.Has(presetName) {
 		all = Pairs{{presetName, s.Presets[0].Name}}
 	}
-	for _, one := range s.Settings() {
-		matters := !slices.ContainsFunc(idle, func(e NoEffect) bool { return e.Setting == one.Name })
+	for _, one := range s.Choices(setup) {
+		matters := one.own || !slices.ContainsFunc(idle, func(e NoEffect) bool { return e.Setting == one.Name })
 		if matters && one.Bit == 0 && !given.Has(one.Name) {
-			all = append(all, Pair{one.Name, one.Get(setup)})
+			all = append(all, Pair{one.Name, one.Text()})
 		}
 	}
 	return all

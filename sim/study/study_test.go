@@ -50,4 +50,5 @@ func TestANewSettingMakesNoOtherStudy(t *testing.T) {
 	const before = "subject: raft\n#   loss: 0\n"
 	assert.True(t, SameFile(before, before+"#   leader-region: any\n"))
 	assert.False(t, SameFile(before, "subject: raft\n#   loss: 1\n"))
+	assert.True(t, SameFile(before+"#   groups: 0\n#   keys: 1\n", "subject: raft\n#   keys: 1\n#   loss: 0\n"))
 }

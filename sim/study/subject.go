@@ -8,6 +8,7 @@ package study
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 
@@ -37,6 +38,10 @@ type Subject struct {
 	Loads []string
 	// Essentials are the settings without which a throughput means nothing. A plot about capacity names their defaults.
 	Essentials []string
+	// Protocols can run in the place of the built-in protocol. See With.
+	Protocols []Protocol
+	// Core is the struct with the settings of the built-in protocol. Only their names may also be those of a Protocol's settings.
+	Core reflect.Type
 }
 
 // Preset is a named set of values for all settings.
@@ -58,6 +63,8 @@ type Measure struct {
 	Appended bool
 	// OfCapacity tells that it is about the limits of the hosts. A report shows it on request, or for Result.AboutCapacity.
 	OfCapacity bool
+	// Own tells that only the protocols that list it have it.
+	Own bool
 }
 
 // Setup has a value for each setting.
@@ -83,6 +90,12 @@ type Uneven interface {
 	Sized
 	// SetServers is called after Resolve, with the settings for single servers. All of these servers exist.
 	SetServers(setting.List) error
+}
+
+// Selective is a Setup with settings that only some protocols get.
+type Selective interface {
+	// Withheld returns the settings that cannot affect the chosen protocol. It is called on a preset, instead of Resolve.
+	Withheld() []string
 }
 
 // Explained is a Setup that says what its model assumes. Reports print that above the table.

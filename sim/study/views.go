@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"strings"
 
 	"concord/internal/setting"
 	"concord/sim/study/stats"
@@ -53,9 +54,12 @@ func keep[T any](key string, all []T, check func(*T) error) (kept []T, _ error) 
 // Measure returns the measure of a name.
 func (s *Subject) Measure(name string) (Measure, error) {
 	var names []string
+	whole, messageType, _ := strings.Cut(name, ".")
 	for _, m := range s.Measures {
 		if names = append(names, m.Name); m.Name == name {
 			return m, nil
+		} else if messageType != "" && m.Name == whole+byType {
+			return Measure{Name: name, Unit: m.Unit, About: whole + " of the type " + messageType, Appended: true}, nil
 		}
 	}
 	return Measure{}, setting.OneOf("measure", name, names)

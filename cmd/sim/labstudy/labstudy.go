@@ -11,10 +11,8 @@ package labstudy
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -37,9 +35,24 @@ type Protocol struct {
 	Start protocol.Protocol
 	// WithTimeouts replaces Start, for a protocol that takes the study's timeouts.
 	WithTimeouts func(protocol.Timeouts) protocol.Protocol
+	// Config replaces both, for a protocol with settings of its own. It has their defaults.
+	Config Config
+	// Measures lists what the nodes pass to Env.Measure. Protocols that list the same name share its column.
+	Measures []protocol.Measure
 	// Reads tells the report how the protocol serves reads, such as "at the tail, from its own state". The report shows
-	// it because a ranking of throughputs depends on how reads are served.
+	// it because a ranking of throughputs depends on how reads are served. If that depends on a setting, give the Config
+	// a method Reads() string instead.
 	Reads string
+}
+
+// Config is a struct, or a pointer to a struct, whose exported fields are settings of a study: the field FastQuorum is
+// -fast-quorum=3 and -vary fast-quorum=2..4. A setting may be a bool, a number that is not negative, a time.Duration, a
+// string, or an encoding.TextUnmarshaler with a String method. The tag about:"..." describes it in the help, and the tag
+// options:"a,b" limits a string. A field of the type protocol.Timeouts gets the study's timeouts. Other fields keep their
+// values.
+type Config interface {
+	// Start is a protocol.Protocol. It is called on a shallow copy of the Config for each node, with the run's settings.
+	Start(*protocol.Env) (protocol.Node, error)
 }
 
 // Main runs the command line, and exits. With -sockets it starts the program again for each node, so what the program does
@@ -49,35 +62,28 @@ func Main(protocols ...Protocol) {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Path != "command-line-arguments" {
 		arguments.Program, arguments.Package = path.Base(info.Path), info.Path
 	}
-	all, err := withExamples(protocols)
+	all, err := subjects(protocols)
 	if err == nil && (len(os.Args) < 2 || os.Args[1] != "study") {
 		err = errors.New(arguments.Named("the only command is study: try 'go run ./cmd/{program} study raft -help'"))
 	}
 	if err != nil {
 		os.Exit(arguments.Complain(err))
 	}
-	command.Subjects = []*study.Subject{gossipstudy.Subject, raftstudy.With(all...)}
+	command.Subjects = all
 	os.Exit(command.Main(os.Args[2:]))
 }
 
-var validName = regexp.MustCompile(`^[A-Za-z][\w-]*$`)
-
-func withExamples(protocols []Protocol) ([]raftstudy.Protocol, error) {
+// subjects returns all that the program can study.
+func subjects(protocols []Protocol) ([]*study.Subject, error) {
 	// A program may be older than an example of the same name, so only Multi-Paxos has always been taken.
-	all := slices.DeleteFunc(slices.Clone(command.Protocols), func(example raftstudy.Protocol) bool {
+	all := slices.DeleteFunc(slices.Clone(command.Protocols), func(example study.Protocol) bool {
 		return !strings.HasPrefix(example.Name, "multi-paxos") &&
 			slices.ContainsFunc(protocols, func(p Protocol) bool { return p.Name == example.Name })
 	})
 	for _, p := range protocols {
-		switch {
-		case !validName.MatchString(p.Name):
-			return nil, fmt.Errorf("the protocol %q needs a Name of letters, digits and hyphens, such as epaxos-2", p.Name)
-		case p.Name == "raft" || slices.ContainsFunc(all, func(other raftstudy.Protocol) bool { return other.Name == p.Name }):
-			return nil, fmt.Errorf("there is already a protocol %q: choose another Name", p.Name)
-		case (p.Start == nil) == (p.WithTimeouts == nil):
-			return nil, fmt.Errorf("the protocol %q needs either Start or WithTimeouts", p.Name)
-		}
-		all = append(all, raftstudy.Protocol{Name: p.Name, Start: p.Start, WithTimeouts: p.WithTimeouts, Reads: p.Reads})
+		all = append(all, study.Protocol{Name: p.Name, Start: p.Start, WithTimeouts: p.WithTimeouts, Config: p.Config,
+			Measures: p.Measures, Reads: p.Reads})
 	}
-	return all, nil
+	raft := raftstudy.Subject.With(all...)
+	return []*study.Subject{gossipstudy.Subject, raft}, raft.CheckProtocols(command.OptionNames()...)
 }

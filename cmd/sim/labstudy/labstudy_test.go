@@ -19,8 +19,26 @@ func TestBadProtocolsAreRefused(t *testing.T) {
 		`already a protocol "mine"`: {{Name: "mine", Start: start}, {Name: "mine", WithTimeouts: timed}},
 		`"neither" needs either`:    {{Name: "neither"}},
 		`"both" needs either`:       {{Name: "both", Start: start, WithTimeouts: timed}},
+		`"twice" needs either`:      {{Name: "twice", Start: start, Config: multipaxos.Config{}}},
+		"must be a struct":          {{Name: "mine", Config: (*multipaxos.Config)(nil)}},
+		`setting or option "servers"`: {{Name: "mine", Config: struct {
+			multipaxos.Config
+			Servers int
+		}{}}},
+		`setting or option "seeds"`: {{Name: "mine", Config: struct {
+			multipaxos.Config
+			Seeds int
+		}{}}},
+		`setting or option "step-down"`: {{Name: "mine", Config: struct {
+			multipaxos.Config
+			StepDown int
+		}{}}},
+		`already a measure "commit"`:      {{Name: "mine", Start: start, Measures: []protocol.Measure{{Name: "commit"}}}},
+		`the measure "../x" needs a Name`: {{Name: "mine", Start: start, Measures: []protocol.Measure{{Name: "../x"}}}},
+		`another protocol measures "hops" in ""`: {{Name: "one", Start: start, Measures: []protocol.Measure{{Name: "hops"}}},
+			{Name: "two", Start: start, Measures: []protocol.Measure{{Name: "hops", Unit: "ms"}}}},
 	} {
-		_, err := withExamples(protocols)
+		_, err := subjects(protocols)
 		require.ErrorContains(t, err, want)
 	}
 }
@@ -28,10 +46,10 @@ func TestBadProtocolsAreRefused(t *testing.T) {
 // A program that was written before an example existed may have given its own protocol that name.
 func TestOwnProtocolReplacesALaterExample(t *testing.T) {
 	t.Parallel()
-	all, err := withExamples([]Protocol{{Name: "chain", Start: multipaxos.Config{}.Start, Reads: "its own way"}})
+	all, err := subjects([]Protocol{{Name: "chain", Start: multipaxos.Config{}.Start, Reads: "its own way"}})
 	require.NoError(t, err)
 	var reads []string
-	for _, p := range all {
+	for _, p := range all[1].Protocols {
 		if p.Name == "chain" {
 			reads = append(reads, p.Reads)
 		}

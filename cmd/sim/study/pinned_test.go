@@ -31,7 +31,7 @@ func TestRunsKeepTheirHashesAndFigures(t *testing.T) {
 		if hasEvents {
 			values = values.With(study.Pair{Name: "events", Value: events})
 		}
-		setup, err := raftstudy.With(Protocols...).Setup(values, nil)
+		setup, err := raftstudy.Subject.With(Protocols...).Setup(values, nil)
 		require.NoError(t, err, run)
 		result, err := setup.Run(1)
 		require.NoError(t, err, run)

@@ -50,7 +50,11 @@ func Main(args []string) int {
 	c.flags.Init(c.flags.Name()+" "+subject.Name, flag.ContinueOnError)
 	c.define()
 	if slices.ContainsFunc(args, isHelp) {
-		return arguments.Code(arguments.Parse(c.flags, help(subject), []string{"-help"}))
+		text, err := help(subject, c.protocols(subject, args[1:]))
+		if err != nil {
+			return c.refuse(err)
+		}
+		return arguments.Code(arguments.Parse(c.flags, text, []string{"-help"}))
 	}
 	c.defineSettings(subject)
 	if err := c.checkNames(subject, args[1:]); err != nil {
@@ -90,7 +94,7 @@ func Main(args []string) int {
 func serveNode() int {
 	subject, err := study.Find(raftstudy.Subject.Name, Subjects)
 	if err == nil {
-		err = raftstudy.ServeNode(subject)
+		err = socketnode.Serve(subject)
 	}
 	if err != nil {
 		return complain(err, 1)
@@ -146,6 +150,14 @@ func (c *command) open(word string) (*study.Subject, error) {
 		return nil, fmt.Errorf("%s: %w", word, err)
 	}
 	return subject, nil
+}
+
+// OptionNames are those of the command's own options, which no setting may have.
+func OptionNames() []string {
+	c, names := command{flags: arguments.NewFlags("study")}, []string{"h", "help"}
+	c.define()
+	c.flags.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
+	return names
 }
 
 func (c *command) define() {

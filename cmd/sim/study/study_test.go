@@ -24,6 +24,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("RUN_STUDY") == "" {
 		os.Exit(m.Run())
 	}
+	Subjects[1] = Subjects[1].With(gaugeProtocol)
 	Subjects = append(Subjects, agentstudy.Subject, toySubject)
 	go func() {
 		<-hanging
@@ -289,5 +290,5 @@ func TestEverySettingOfTheToy(t *testing.T) {
 	t.Parallel()
 	subject := *toySubject
 	subject.Names = map[string]string{"MaxTries": "tries", "Ignored": "-", "Fails": "-", "Hangs": "-"}
-	studytest.EverySetting(t, &subject, "loss=90", "tries=1", "retry-interval=0 refused")
+	studytest.EverySetting(t, &subject, "loss=90", "tries=1", "header-bytes=28 bandwidth=10kB loss=0", "retry-interval=0 refused")
 }

@@ -12,31 +12,38 @@ import (
 )
 
 // Subjects are all that can be studied. cmd/sim adds whole agents, which cmd/workbench must not link.
-var Subjects = []*study.Subject{gossipstudy.Subject, raftstudy.With(Protocols...)}
+var Subjects = []*study.Subject{gossipstudy.Subject, raftstudy.Subject.With(Protocols...)}
 
-// Protocols are the examples that can run in Raft's place.
-var Protocols = []raftstudy.Protocol{
-	multiPaxos("multi-paxos", false), multiPaxos("multi-paxos-step-down", true),
+// Protocols are the examples that can run in Raft's place. A variant's name is the same protocol with other defaults.
+var Protocols = []study.Protocol{
+	{Name: "multi-paxos", Config: multipaxos.Config{}, Reads: throughTheLog},
+	{Name: "multi-paxos-step-down", Config: multipaxos.Config{StepDown: true}, Reads: throughTheLog},
 	{Name: "paxos", Start: pigpaxos.Config{}.Start, Reads: throughTheLog},
-	pigPaxos("pigpaxos", false), pigPaxos("pigpaxos-fixed", true),
-	{Name: "chain", Start: chain.Config{}.Start, Reads: atTheTail},
+	{Name: "pigpaxos", Config: pigpaxos.Config{}, Reads: throughTheLog},
+	{Name: "pigpaxos-fixed", Config: pigpaxos.Config{FixedRelays: true}, Reads: throughTheLog},
+	{Name: "chain", Config: chainConfig{}},
 	{Name: "craq", Start: craq.Start, Reads: "at any node, which asks the tail if it has an uncommitted write"},
-	{Name: "osdi-chain", Start: chain.Config{Costs: chain.OSDI}.Start, Reads: atTheTail},
-	{Name: "osdi-weak", Start: chain.Config{Costs: chain.OSDI, Weak: true}.Start, Reads: "at any node, from its own state"},
+	{Name: "osdi-chain", Config: chainConfig{costs: chain.OSDI}},
+	{Name: "osdi-weak", Config: chainConfig{costs: chain.OSDI, Weak: true}},
 	{Name: "osdi-primary-backup", Start: chain.Config{Costs: chain.OSDI}.StartPrimaryBackup,
 		Reads: "at the primary, once the backups have all earlier writes"},
 }
 
-const atTheTail, throughTheLog = "at the tail, from its own state", "at the leader, through the log"
+const throughTheLog = "at the leader, through the log"
 
-func pigPaxos(name string, fixed bool) raftstudy.Protocol {
-	return raftstudy.Protocol{Name: name, Reads: throughTheLog, WithGroups: func(groups int) protocol.Protocol {
-		return pigpaxos.Config{Groups: groups, FixedRelays: fixed}.Start
-	}}
+// chainConfig is a chain.Config whose costs are no settings.
+type chainConfig struct {
+	Weak  bool `about:"each node serves reads from its own state, which is not linearizable"`
+	costs chain.Costs
 }
 
-func multiPaxos(name string, stepDown bool) raftstudy.Protocol {
-	return raftstudy.Protocol{Name: name, Reads: throughTheLog, WithTimeouts: func(t protocol.Timeouts) protocol.Protocol {
-		return multipaxos.Config{Timeouts: t, StepDown: stepDown}.Start
-	}}
+func (c chainConfig) Start(env *protocol.Env) (protocol.Node, error) {
+	return chain.Config{Costs: c.costs, Weak: c.Weak}.Start(env)
+}
+
+func (c chainConfig) Reads() string {
+	if c.Weak {
+		return "at any node, from its own state"
+	}
+	return "at the tail, from its own state"
 }

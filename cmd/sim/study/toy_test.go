@@ -81,7 +81,7 @@ func (t *toy) Run(seed uint64) (study.Result, error) {
 	waited, interval := time.Duration(0), t.RetryInterval
 	for i := 0; i < t.MaxTries && r.Values["delivery"] == study.Never; i++ {
 		r.Values["sent"]++
-		for _, d := range net.Datagram(virtual.Link{From: 0, To: 1}, 100) {
+		for _, d := range net.Datagram(virtual.Link{From: 0, To: 1}, 100+t.HeaderBytes) {
 			r.Values["delivery"] = float64(waited+d) / 1e6
 		}
 		if waited += interval; t.Without == 0 {

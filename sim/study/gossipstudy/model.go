@@ -17,9 +17,10 @@ func (s *Setup) Assumptions() []string {
 		}
 	}
 	add(s.Bandwidth == 0, "Without a limit of bandwidth, no packet waits in a queue.")
-	add(s.Bandwidth > 0, "All packets of a host share one queue in each direction. Headers take no bandwidth.",
+	add(s.Bandwidth > 0, "All packets of a host share one queue in each direction.",
 		fmt.Sprintf("The queue drops a datagram that would wait more than %v. A message over TCP waits.",
 			virtual.MaxQueueDelay))
+	add(s.Bandwidth > 0 && s.HeaderBytes == 0, "Headers take no bandwidth.")
 	add(s.Loss > 0 || s.script.Has(study.Loss),
 		"Packets are lost independently. TCP retransmits after 200 ms, 400 ms and so on, and tries six times.")
 	add(s.script.Has(study.Kill),

@@ -38,7 +38,7 @@ func (s *Setup) Run(seed uint64) (study.Result, error) {
 		Result: study.Result{Values: map[string]float64{}, Series: map[string][]study.Point{}}}
 	r.observer = newObserver(s)
 	r.w = pool.New(pool.Options{Seed: seed, Hosts: s.Members, Swim: s.config(), Share: true, LoseStreams: true,
-		Variant: variant.Variant{Settings: s.single}}, &r.observer, nil)
+		HeaderBytes: s.HeaderBytes, Variant: variant.Variant{Settings: s.single}}, &r.observer, nil)
 	r.net = newInternet(s, r.rng.Fork("internet"))
 	r.w.Network().Matrix, r.w.Distance = s.Latency.Matrix, r.net.distance
 	if s.formed() {

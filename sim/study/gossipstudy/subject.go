@@ -95,7 +95,7 @@ var Subject = &study.Subject{
 		{Name: "failed-probes", Unit: "%", About: "of the probes that ended in an ack or a suspicion, those without an ack"},
 		{Name: "messages", Unit: "per member and s", About: "datagrams, and messages over TCP"},
 		{Name: "tcp-messages", Unit: "per member and s", About: "only those over TCP"},
-		{Name: "bytes", Unit: "per member and s", About: "their payload"},
+		{Name: "bytes", Unit: "per member and s", About: "their payload, and header-bytes for each"},
 		{Name: "coordinate-error", Unit: "%", About: "rest, events: median error of the estimated round trips, at the end"},
 		{Name: "coordinate-error-over-time", Unit: "%", About: "rest, events: the same during the run", OverTime: true},
 		{Name: "group-size", Unit: "members", About: "joins: running members that nobody has declared failed so far",

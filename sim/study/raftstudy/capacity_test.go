@@ -16,12 +16,12 @@ import (
 	"concord/sim/study/raftstudy"
 )
 
-var examples = []raftstudy.Protocol{
+var examples = []study.Protocol{
 	{Name: "paxos", Start: pigpaxos.Config{}.Start}, {Name: "chain", Start: chain.Config{}.Start},
 	{Name: "multi-paxos", WithTimeouts: func(t protocol.Timeouts) protocol.Protocol { return multipaxos.Config{Timeouts: t}.Start }},
 }
 
-func loaded(settings, events string, more ...raftstudy.Protocol) (study.Setup, error) {
+func loaded(settings, events string, more ...study.Protocol) (study.Setup, error) {
 	values := study.Words("scenario=load disk=none latency=1ms servers=3 duration=2s").With(study.Words(settings)...)
 	if values.Get("servers") == "1" {
 		values = values.Without("latency")
@@ -29,10 +29,10 @@ func loaded(settings, events string, more ...raftstudy.Protocol) (study.Setup, e
 	if events != "" {
 		values = values.Without("scenario").With(study.Pair{Name: "events", Value: events})
 	}
-	return raftstudy.With(append(more, examples...)...).Setup(values, nil)
+	return raftstudy.Subject.With(append(more, examples...)...).Setup(values, nil)
 }
 
-func runLoaded(t *testing.T, settings, events string, more ...raftstudy.Protocol) study.Result {
+func runLoaded(t *testing.T, settings, events string, more ...study.Protocol) study.Result {
 	t.Helper()
 	s, err := loaded(settings, events, more...)
 	require.NoError(t, err, settings)
@@ -110,7 +110,7 @@ func (r *recorder) OnRequest(*protocol.Call) {
 
 func record(t *testing.T, settings, events string) (string, study.Result) {
 	var notes []string
-	result := runLoaded(t, "protocol=recorder write-share=100 think-time=1us warm-up=0s "+settings, events, raftstudy.Protocol{
+	result := runLoaded(t, "protocol=recorder write-share=100 think-time=1us warm-up=0s "+settings, events, study.Protocol{
 		Name: "recorder", Start: func(env *protocol.Env) (protocol.Node, error) { return &recorder{env, &notes}, nil }})
 	return strings.Join(notes, " "), result
 }
@@ -202,7 +202,7 @@ func (r *relay) OnRequest(c *protocol.Call) {
 
 func TestClientsFollowARoleThatMoves(t *testing.T) {
 	t.Parallel()
-	result := runLoaded(t, "protocol=relay clients=1 write-share=100", "", raftstudy.Protocol{Name: "relay",
+	result := runLoaded(t, "protocol=relay clients=1 write-share=100", "", study.Protocol{Name: "relay",
 		Start: func(env *protocol.Env) (protocol.Node, error) {
 			env.SetTimer(time.Second)
 			return &relay{env, env.Self == "a"}, nil

@@ -10,7 +10,7 @@ func (s *setup) remoteClients() bool { return s.Load.ClientRoundTrip > 0 }
 
 // carry takes a request to its server, where it waits for the processor.
 func (l *clients) carry(r *request, serve func()) {
-	c, h, size := l.c, r.at, l.c.Load.HeaderBytes
+	c, h, size := l.c, r.at, l.c.HeaderBytes
 	if !r.read {
 		size += c.Load.WriteBytes
 	}
@@ -36,7 +36,7 @@ func (l *clients) carry(r *request, serve func()) {
 
 // reply takes a response with a value of so many bytes to its client. Then it calls arrived, unless that is nil.
 func (h *host) reply(r *request, ok bool, valueBytes int, arrived func()) {
-	c, size := h.c, valueBytes+h.c.Load.HeaderBytes
+	c, size := h.c, valueBytes+h.c.HeaderBytes
 	arrive := func() {
 		c.clients.messages, c.clients.bytes = c.clients.messages+1, c.clients.bytes+size
 		if c.respond(r, ok); arrived != nil {

@@ -11,6 +11,7 @@ import (
 	"concord/prng"
 	"concord/raft"
 	"concord/sim/study"
+	"concord/sim/study/ownnode"
 	"concord/sim/virtual"
 )
 
@@ -37,15 +38,17 @@ type cluster struct {
 	succession *succession     // nil until the leader has crashed
 	newcomers  []*server       // that have asked to join
 	verdict    verdict
-	history    *history // of a protocol of the lab
-	drawing    *drawing // nil: the run is not drawn
-	sockets    *sockets // nil: the hosts are simulated
+	history    *history       // of a protocol of the lab
+	group      *ownnode.Group // of such a protocol in the simulator
+	drawing    *drawing       // nil: the run is not drawn
+	sockets    *sockets       // nil: the hosts are simulated
 	progress   func(share float64)
 
 	commits                bool          // something has been committed
 	began, ends            time.Duration // of the measurement; forever until it begins
 	term                   uint64        // the highest when it began
 	messages, bytes, syncs int
+	tally                  *ownnode.Tally
 	dropped                int
 	longestTurn            time.Duration // of a host with costs
 	result                 study.Result
@@ -72,6 +75,7 @@ func members(count int) (c raft.Configuration) {
 func newCluster(s *setup, seed uint64) *cluster {
 	c := &cluster{Timeline: virtual.NewTimeline(), setup: s, rng: prng.New(seed), ideal: true, began: forever,
 		ends: forever, progress: func(float64) {}, lanes: map[lane]*connection{}, result: study.Result{Values: map[string]float64{}}}
+	c.tally = ownnode.NewTally(s.Own())
 	c.net = virtual.NewNetwork(c.Timeline, c.rng.Fork("network"))
 	c.net.Matrix, c.clients = s.Latency.Matrix, newClients(c)
 	if s.program == nil {

@@ -46,7 +46,7 @@ type frame struct {
 // send pays for a message, which then leaves after a further delay.
 func (h *host) send(delay time.Duration, to int, message any, size int, urgent bool) {
 	c := h.c
-	if size += c.Load.HeaderBytes; c.Load.HeaderBytes > 0 {
+	if size += c.HeaderBytes; c.HeaderBytes > 0 {
 		c.Note("size", uint64(size))
 	}
 	h.Charge(c.SendCost + c.OfBytes(size))
@@ -122,6 +122,7 @@ func (c *cluster) takeTurn(conn *connection) {
 // travel takes a message that has left its sender to the receiver, unless it is lost.
 func (c *cluster) travel(conn *connection, f frame) {
 	c.messages, c.bytes = c.messages+1, c.bytes+f.size
+	c.tally.Sent(c.hosts[conn.From].typeOf(f.message), f.size)
 	switch {
 	case len(conn.stalled) == 0:
 		c.transmit(conn, 0, f)

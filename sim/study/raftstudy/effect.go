@@ -63,7 +63,6 @@ func (s *setup) conditions() []condition {
 			"client-round-trip"},
 		{"send-cost receive-cost", s.Servers > 1 || joins, "more than one server"},
 		{"batches", s.Costs.Any() || s.program != nil, "a cost, such as receive-cost"},
-		{"groups", s.own.WithGroups != nil, "protocol=pigpaxos or pigpaxos-fixed"},
 		{"time-scale", s.InRealTime(), "-sockets"},
 		{"think-time client-timeout", s.hasLoad() && s.Load.Clients > 0, "clients"},
 		{"keys", s.Load.Writes > 0 && reads, "writes and reads" + underLoad},

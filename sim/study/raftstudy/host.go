@@ -27,6 +27,8 @@ type program interface {
 	request(*request) (serve func())
 	// flush ends each turn. fed tells whether the turn had an input.
 	flush(fed bool)
+	// typeOf returns the name under which a message is counted.
+	typeOf(message any) string
 	// describe and status are for a drawing.
 	describe(message any) trace.Detail
 	status() trace.Status

@@ -33,7 +33,6 @@ type loadSettings struct {
 	Arrivals   string        `options:"uniform,poisson" about:"distribution of the pauses between requests, and of think-time"`
 
 	ClientRoundTrip time.Duration `about:"between a client and its server; none: clients are at it, and take no bandwidth"`
-	HeaderBytes     int           `about:"added to the size of each message, request and response"`
 
 	Clients       int           `about:"clients that await each response; none: requests come at their rates"`
 	ThinkTime     time.Duration `about:"mean time from a response until the server has that client's next request"`
@@ -73,8 +72,6 @@ func (l *loadSettings) validate(requestCost time.Duration) error {
 	case l.ThinkTime+l.ClientRoundTrip+requestCost < time.Microsecond || l.ClientTimeout < max(l.ThinkTime, time.Microsecond):
 		return errors.New("think-time must be at least 1us unless there is a client-round-trip or a request-cost, and at most " +
 			"client-timeout")
-	case l.HeaderBytes > maxWriteBytes:
-		return fmt.Errorf("header-bytes must be at most %d", maxWriteBytes)
 	case l.ClientRoundTrip > study.MaxDuration:
 		return fmt.Errorf("client-round-trip must be at most %v", study.MaxDuration)
 	}

@@ -29,6 +29,7 @@ func (c *cluster) reportRates() {
 	for measure, count := range map[string]int{"messages": c.messages, "bytes": c.bytes, "syncs": c.syncs} {
 		c.result.Values[measure] = float64(count) / c.Duration.Seconds()
 	}
+	c.tally.Report(c.result.Values, c.Duration, c.Duration.Seconds())
 	c.result.Series, c.result.Caveats = map[string][]study.Point{}, map[string]string{}
 	if c.Load.Writes > 0 {
 		c.reportSuccesses("throughput", "outage", c.clients.writes.at)

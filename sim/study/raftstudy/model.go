@@ -25,7 +25,7 @@ func (s *setup) Assumptions() []string {
 		"A host's connections share its bandwidth in turns. Messages wait at the sender, as with TCP.",
 		fmt.Sprintf("As in the real transport, a connection's queue drops what exceeds %d messages or %d MiB.",
 			transportLimits.QueueLen, transportLimits.QueueBytes>>20))
-	add(s.Bandwidth > 0 && s.Load.HeaderBytes == 0, "Headers take no bandwidth.")
+	add(s.Bandwidth > 0 && s.HeaderBytes == 0, "Headers take no bandwidth.")
 	retransmits := s.Retransmit && s.loses()
 	add(retransmits, "A lost message holds up its connection for two round trips, and if lost again for 200 ms, 400 ms and so on.",
 		"Each message is one packet, there is no congestion window, and a cut drops messages for good.")

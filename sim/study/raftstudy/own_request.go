@@ -25,7 +25,7 @@ type ownRequest struct {
 
 func (o *ownNode) request(r *request) (serve func()) {
 	o.h.c.beginCall(r)
-	return func() { o.node.OnRequest(r.call) }
+	return func() { o.node.Running().OnRequest(r.call) }
 }
 
 // beginCall gives a request its call, and adds it to the history.

@@ -3,37 +3,14 @@ package raftstudy
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
-	"concord/internal/setting"
 	"concord/protocol"
 	"concord/raft"
-	"concord/sim/study"
+	"concord/raft/autopilot"
 )
-
-// Protocol is one of the lab, which can run in Raft's place. Package concord/cmd/sim/labstudy describes it.
-type Protocol struct {
-	Name         string
-	Start        protocol.Protocol
-	WithTimeouts func(protocol.Timeouts) protocol.Protocol
-	// WithGroups replaces both, for a protocol that takes the setting groups.
-	WithGroups func(groups int) protocol.Protocol
-	Reads      string
-}
-
-// starter returns what starts a node.
-func (p Protocol) starter(timeouts protocol.Timeouts, groups int) protocol.Protocol {
-	switch {
-	case p.WithTimeouts != nil:
-		return p.WithTimeouts(timeouts)
-	case p.WithGroups != nil:
-		return p.WithGroups(groups)
-	}
-	return p.Start
-}
 
 const raftName = "raft"
 
@@ -42,36 +19,12 @@ const maxOwnBytes = 2e8
 
 var errStoresTooMuch = errors.New("the nodes would store more than 200 MB: lower duration, writes, clients or write-bytes")
 
-// With returns the subject with further values for the setting protocol.
-func With(protocols ...Protocol) *study.Subject {
-	s := *Subject
-	s.Meanings, s.Presets = maps.Clone(s.Meanings), slices.Clone(s.Presets)
-	s.Meanings["protocol"] += " (" + strings.Join(namesOf(protocols), ", ") + ")"
-	for i, p := range s.Presets {
-		s.Presets[i].New = func() study.Setup {
-			one := p.New().(*setup)
-			one.protocols = protocols
-			return one
-		}
-	}
-	return &s
-}
-
-func namesOf(protocols []Protocol) []string {
-	names := []string{raftName}
-	for _, p := range protocols {
-		names = append(names, p.Name)
-	}
-	return names
-}
-
 // chooseProtocol needs valid settings, because it starts the nodes.
 func (s *setup) chooseProtocol() error {
-	i := slices.IndexFunc(s.protocols, func(p Protocol) bool { return p.Name == s.Protocol })
 	writes, _ := s.rates()
 	switch {
-	case i < 0:
-		return setting.OneOf("protocol", s.Protocol, namesOf(s.protocols))
+	case s.Own() == nil:
+		return nil
 	case s.joiners() > 0:
 		return errors.New("only Raft lets a server join: leave out the join, or the other protocols")
 	case s.prepared() || s.is(partition) && s.Partition.Cut == "stale-hub":
@@ -82,7 +35,7 @@ func (s *setup) chooseProtocol() error {
 	case !s.sizeIsOpen() && writes*(s.WarmUp+s.Duration).Seconds()*float64(s.Servers*s.Load.WriteBytes) > maxOwnBytes:
 		return errStoresTooMuch
 	}
-	s.own, s.program = s.protocols[i], newOwnNode
+	s.program = newOwnNode
 	if err := s.probe(); err != nil || !s.InRealTime() {
 		return err
 	}
@@ -99,7 +52,7 @@ func (s *setup) probe() error {
 		} else if err != nil {
 			continue // each run reports it
 		}
-		node := h.program.(*ownNode).node
+		node := h.program.(*ownNode).node.Running()
 		_, leads := node.(protocol.Leader)
 		_, specialist := node.(protocol.Specialist)
 		s.leaderless, s.specialists = s.leaderless && !leads, s.specialists || specialist
@@ -110,14 +63,25 @@ func (s *setup) probe() error {
 	return nil
 }
 
-// protocolOf returns what starts the node of a server.
-func (s *setup) protocolOf(server int) protocol.Protocol {
-	return s.own.starter(s.timeoutsOf(server), s.Groups)
-}
-
 func (s *setup) timeoutsOf(server int) protocol.Timeouts {
 	cfg := s.configOf(server).WithDefaults()
 	return protocol.Timeouts{Election: cfg.ElectionTimeout, Spread: max(0, cfg.ElectionSpread), Heartbeat: cfg.HeartbeatInterval}
+}
+
+// Withheld is that of study.Selective.
+func (s *setup) Withheld() (names []string) {
+	if s.Own() == nil {
+		return []string{"run-on", "time-scale"}
+	}
+	if s.program = newOwnNode; s.probe() != nil { // it may start with other settings, and then have a leader
+		s.leaderless = false
+	}
+	for _, c := range s.ownConditions() {
+		if !c.met {
+			names = append(names, strings.Fields(c.settings)...)
+		}
+	}
+	return names
 }
 
 // ownConditions names the settings that a protocol of the lab does not get.
@@ -127,14 +91,15 @@ func (s *setup) ownConditions() []condition {
 	}
 	const timeouts = "election-timeout election-spread heartbeat-interval"
 	ofRaft := []string{"quorums", "read-mode", "keys", "logs", "timers"}
+	owners := []reflect.Type{reflect.TypeFor[raft.Config](), reflect.TypeFor[autopilot.Config](), reflect.TypeFor[joinSettings]()}
 	for _, one := range Subject.Settings() {
-		if one.Owner == reflect.TypeFor[raft.Config]() && !slices.Contains(strings.Fields(timeouts), one.Name) {
+		if slices.Contains(owners, one.Owner) && !slices.Contains(strings.Fields(timeouts), one.Name) {
 			ofRaft = append(ofRaft, one.Name)
 		}
 	}
 	return []condition{
 		{strings.Join(ofRaft, " "), false, "protocol=raft"},
-		{"preset " + timeouts, s.own.WithTimeouts != nil, "protocol=raft, or one that has WithTimeouts"},
+		{"preset " + timeouts, s.TakesTimeouts(), "protocol=raft, or one that has WithTimeouts, or protocol.Timeouts in its Config"},
 		{"leader-region read-at route", !s.leaderless, "a protocol whose nodes have the method Leads"},
 		{"read-at route", !s.specialists, "a protocol whose nodes have no method Role"},
 	}
@@ -146,7 +111,7 @@ func (s *setup) ownAssumptions() []string {
 	}
 	all := []string{"A protocol of the lab has one key, and none of Raft's rules. It does its own batching and encoding.",
 		"Each sync of one of its files takes the disk's time, and blocks the node unless it runs in the background."}
-	if s.own.WithTimeouts == nil {
+	if !s.TakesTimeouts() {
 		all = append(all, s.Protocol+" has its own timeouts.")
 	}
 	if s.crashes() {

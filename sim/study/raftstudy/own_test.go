@@ -56,7 +56,7 @@ func (n *lone) OnRequest(c *protocol.Call) {
 }
 
 func loneSetup(flaw, settings, events string) (study.Setup, error) {
-	subject := raftstudy.With(raftstudy.Protocol{Name: flaw, Start: func(env *protocol.Env) (protocol.Node, error) {
+	subject := raftstudy.Subject.With(study.Protocol{Name: flaw, Start: func(env *protocol.Env) (protocol.Node, error) {
 		n := &lone{env: env, flaw: flaw}
 		return n, env.Load(&n.value)
 	}})

@@ -81,7 +81,7 @@ func (s *setup) HowItReads() string {
 	if s.Load.Reads == 0 {
 		return s.Protocol + " gets no reads"
 	}
-	return s.Protocol + " reads " + cmp.Or(s.own.Reads, s.wayToRead())
+	return s.Protocol + " reads " + cmp.Or(s.Reads(), s.wayToRead())
 }
 
 func (s *setup) wayToRead() string {

@@ -136,6 +136,7 @@ func (c *cluster) begin() {
 	c.Timeline.Trace = trace.New()
 	c.began, c.ends = c.Now(), c.Now()+c.Duration
 	c.term, c.messages, c.bytes, c.syncs = c.highestTerm(), 0, 0, 0
+	c.tally.Take()
 	lastChange, _ := c.lastChange()
 	c.clients.messages, c.clients.bytes, c.clients.backlog = 0, 0, backlog{from: c.began + lastChange, to: c.ends}
 	for _, h := range c.hosts {

@@ -64,6 +64,8 @@ func (s *server) closed(peer int) {
 	})
 }
 
+func (s *server) typeOf(message any) string { return message.(*raft.Message).Type.String() }
+
 func (s *server) describe(message any) trace.Detail {
 	d := rafttrace.Message(message.(*raft.Message))
 	rafttrace.Rename(d.Configs, s.nameOf)

@@ -13,12 +13,11 @@ import (
 )
 
 type setup struct {
-	Protocol string
+	study.Chosen
 	Scenario string `options:"failover,load,join,partition" about:"what happens to the cluster"`
 	Events   study.Events
 	WarmUp   time.Duration `about:"time under load before time zero, from the first commit on; with events 1s by default"`
 	Servers  int           `about:"number of voters"`
-	Groups   int           `about:"relay groups of pigpaxos; none: the leader sends to each follower itself, as in Paxos"`
 	Duration time.Duration `about:"simulated time from time zero on; a failover without load ends earlier if it succeeds"`
 	study.Network
 	study.Costs
@@ -39,8 +38,6 @@ type setup struct {
 	single  setting.List // the settings for single servers
 	mayLead []int        // the indexes of the servers that may be the first leader
 
-	protocols   []Protocol          // that it may choose from
-	own         Protocol            // the chosen one
 	program     func(*host) program // nil: Raft
 	leaderless  bool                // the program cannot tell whether it leads
 	specialists bool                // the program's roles say which server takes a request

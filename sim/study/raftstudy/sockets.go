@@ -37,10 +37,10 @@ func (c *cluster) launch() error {
 	s := &sockets{c: c, reports: make(chan nodeReport, reportsAhead), closed: make(chan struct{}), scale: 1,
 		timer: time.NewTimer(forever)}
 	c.sockets = s
-	cfg := socketnode.Config{Protocol: c.Protocol, Groups: c.Groups, Secret: []byte(rand.Text()), Costs: c.Costs,
-		HeaderBytes: c.Load.HeaderBytes, Latency: c.Latency.Matrix, Disk: c.Disk.Span}
+	cfg := socketnode.Config{Protocol: c.Given(), Secret: []byte(rand.Text()), Costs: c.Costs,
+		HeaderBytes: c.HeaderBytes, Latency: c.Latency.Matrix, Disk: c.Disk.Span}
 	for _, h := range c.hosts {
-		cfg.Names = append(cfg.Names, h.name)
+		cfg.Names, cfg.Regions = append(cfg.Names, h.name), append(cfg.Regions, c.RegionOf(h.index))
 	}
 	var addresses []string
 	for _, h := range c.hosts {
@@ -173,6 +173,7 @@ func (n *socketNode) take(report socketnode.Report) {
 	n.is = role{report.Term, report.Leads, report.Role}
 	h.processorUse.past, h.diskUse.past = h.processorUse.past+report.Processor, h.diskUse.past+report.Disk
 	c.messages, c.bytes, c.syncs = c.messages+report.Messages, c.bytes+report.Bytes, c.syncs+report.Syncs
+	c.tally.Add(report.Counts)
 	if c.began != forever {
 		n.late += report.Late
 	}
@@ -196,5 +197,6 @@ func (n *socketNode) wake()                     {}
 func (n *socketNode) refused(int)               {}
 func (n *socketNode) closed(int)                {}
 func (n *socketNode) flush(bool)                {}
+func (n *socketNode) typeOf(any) string         { return "" }
 func (n *socketNode) describe(any) trace.Detail { return trace.Detail{} }
 func (n *socketNode) status() trace.Status      { return trace.Status{} }

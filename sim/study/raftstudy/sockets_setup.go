@@ -2,15 +2,11 @@ package raftstudy
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
-	"concord/protocol"
 	"concord/sim/study"
-	"concord/sim/study/socketnode"
 )
 
 type socketSettings struct {
@@ -79,16 +75,4 @@ func (s *setup) socketAssumptions() []string {
 	return []string{"On sockets, each node is a process on protocol/runner, with TCP over loopback. Clients reach it by a pipe.",
 		"Such a node sleeps for its costs, its disk and its latency. All times are stretched by time-scale, and the results " +
 			"are in modelled time. So these runs check the queues, the batches and the transport, but not the costs."}
-}
-
-// ServeNode is the main function of a process for which socketnode.IsNode holds. With must have returned the subject.
-func ServeNode(subject *study.Subject) error {
-	protocols := subject.Presets[0].New().(*setup).protocols
-	return socketnode.Serve(func(cfg socketnode.Config) (protocol.Protocol, error) {
-		i := slices.IndexFunc(protocols, func(p Protocol) bool { return p.Name == cfg.Protocol })
-		if i < 0 {
-			return nil, errors.New("a node's process lacks the protocol " + cfg.Protocol + ": pass it to Main in each process")
-		}
-		return protocols[i].starter(cfg.Timeouts, cfg.Groups), nil
-	})
 }

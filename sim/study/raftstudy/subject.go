@@ -4,6 +4,7 @@
 package raftstudy
 
 import (
+	"reflect"
 	"time"
 
 	"concord/raft"
@@ -21,7 +22,7 @@ var Subject = &study.Subject{
 	},
 	Names: map[string]string{"ID": "-", "QuorumSizes": "quorums"},
 	Meanings: map[string]string{
-		"protocol": "what the servers run; docs/protocols.md says how to add your own",
+		"protocol": "what the servers run; with it, -help lists only its settings; docs/protocols.md says how to add your own",
 		"election-timeout": "shortest time without a leader before a campaign; the spread, the heartbeat interval and " +
 			"the lease timeout scale with it unless they are given",
 		"cut": "leader, follower: it is isolated; link: that between the two; deaf-: it can only send; hub: only one " +
@@ -55,7 +56,8 @@ var Subject = &study.Subject{
 		rule(raft.CommitNotice, "followers get a new commit index at once"),
 		rule(raft.OwnTermCommit, "a leader counts replicas only for entries of its term; unsafe if off (figure 8)"),
 	},
-	Measures: []study.Measure{
+	Core: reflect.TypeFor[raft.Config](),
+	Measures: append([]study.Measure{
 		{Name: "no-leader", Unit: "ms", About: "time from the crash until all running servers follow a new leader"},
 		{Name: "elected", Unit: "ms", About: "time from the crash until that leader won its election"},
 		{Name: "first-commit", Unit: "ms", About: "time from the crash until a new leader has committed an entry"},
@@ -85,7 +87,7 @@ var Subject = &study.Subject{
 		ofCapacity("utilization", "%", "of the busiest host's processor"),
 		ofCapacity(study.MessagesPerRequest, "messages", "of all servers and clients, for each successful request"),
 		ofCapacity(study.BytesPerRequest, "B", "in those messages"),
-	},
+	}, study.ByType("per s", "B/s")...),
 	Loads:      []string{"clients", "rate", "writes", "reads"},
 	Essentials: []string{"writes", "reads", "write-share", "write-bytes", "keys", "latency", "disk", "time-scale"},
 }
@@ -103,7 +105,8 @@ func preset(cfg raft.Config) func() study.Setup {
 	cfg.ElectionSpread = cfg.ElectionTimeout
 	return func() study.Setup {
 		return &setup{
-			Protocol: raftName, Scenario: failover, Servers: 5, Duration: 20 * time.Second, LeaderRegion: anyRegion,
+			Chosen:   study.Chosen{Protocol: raftName},
+			Scenario: failover, Servers: 5, Duration: 20 * time.Second, LeaderRegion: anyRegion,
 			Network: study.Network{Latency: study.Uniform(100*time.Microsecond, 300*time.Microsecond)},
 			Disk:    study.Between(time.Millisecond, 3*time.Millisecond),
 			Costs:   study.Costs{Batches: true},

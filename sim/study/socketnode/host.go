@@ -2,10 +2,12 @@ package socketnode
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"concord/prng"
 	"concord/protocol"
+	"concord/sim/study/ownnode"
 	"concord/transport"
 )
 
@@ -18,10 +20,11 @@ const maxCredit = 25 * time.Millisecond
 // sleeps are shorter. So a busy host keeps the modelled pace on average.
 type host struct {
 	protocol.Host
-	cfg  Config
-	net  *network
-	disk *prng.Rand
-	work Work
+	cfg   Config
+	net   *network
+	disk  *prng.Rand
+	work  Work
+	tally *ownnode.Tally
 
 	scale    float64       // 0 during the start
 	slowedAt time.Duration // by the runner's clock, which is the node's clock until then
@@ -41,6 +44,7 @@ func stretch(d time.Duration, scale float64) time.Duration {
 func (h *host) slowDown(scale float64) {
 	h.slowedAt, h.scale, h.net.scale = h.Host.Now(), scale, scale
 	h.work, h.credit = Work{}, 0
+	h.tally.Take()
 	h.armTimer()
 }
 
@@ -83,6 +87,21 @@ func (h *host) Charge(d time.Duration) {
 	}
 }
 
+// Measure implements protocol.Measurer.
+func (h *host) Measure(name string, value float64) {
+	if err := h.tally.Measure(name, value); err != nil {
+		h.Stop(err)
+	}
+}
+
+// Region implements protocol.Locator.
+func (h *host) Region(peer protocol.Addr) string {
+	if place := slices.Index(h.cfg.Names, string(peer)); place >= 0 {
+		return h.cfg.Regions[place]
+	}
+	return ""
+}
+
 func (h *host) chargeFor(cost time.Duration, size int) {
 	h.Charge(cost + h.cfg.Costs.OfBytes(size+h.cfg.HeaderBytes))
 }
@@ -91,6 +110,7 @@ func (h *host) SendOn(lane transport.Lane, to protocol.Addr, message []byte) {
 	if to != h.net.Address() {
 		h.chargeFor(h.cfg.Costs.SendCost, len(message))
 		h.work.Messages, h.work.Bytes = h.work.Messages+1, h.work.Bytes+len(message)+h.cfg.HeaderBytes
+		h.tally.Sent(ownnode.TypeOf(message), len(message)+h.cfg.HeaderBytes)
 	}
 	h.net.departure = h.reached
 	h.Host.SendOn(lane, to, message)

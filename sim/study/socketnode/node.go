@@ -9,6 +9,7 @@ import (
 	"concord/prng"
 	"concord/protocol"
 	"concord/sim/memdisk"
+	"concord/sim/study/ownnode"
 	"concord/transport"
 )
 
@@ -22,12 +23,13 @@ type node struct {
 	unflushed bool
 
 	send     func(Report)
-	last     Report
+	last     Standing
 	reported time.Time
 }
 
-func newNode(cfg Config, net *network, send func(Report)) *node {
-	return &node{send: send, host: host{cfg: cfg, net: net, disk: prng.New(cfg.Seed).Fork("disk"), timer: protocol.Never}}
+func newNode(cfg Config, net *network, tally *ownnode.Tally, send func(Report)) *node {
+	return &node{send: send, host: host{cfg: cfg, net: net, tally: tally,
+		disk: prng.New(cfg.Seed).Fork("disk"), timer: protocol.Never}}
 }
 
 func (n *node) wrap(start protocol.Protocol) protocol.Protocol {
@@ -36,6 +38,9 @@ func (n *node) wrap(start protocol.Protocol) protocol.Protocol {
 		n.Host, files.BeginSync = real.Host, n.sync
 		env := *real
 		env.Host, env.Files, env.Dir, env.Rand = &n.host, files, memdisk.Dir, prng.New(n.cfg.Seed).Fork("protocol")
+		for _, name := range n.cfg.Names { // the runner would sort them
+			env.Peers = append(env.Peers, protocol.Addr(name))
+		}
 		if n.paced(func() { n.inner, err = start(&env) }); err == nil && n.inner == nil {
 			err = errors.New("the protocol returned no node")
 		}
@@ -95,12 +100,12 @@ func (n *node) Flush() {
 		n.paced(f.Flush)
 	}
 	n.unflushed = false
-	if now := n.withRole(Report{}); n.reported.IsZero() || now != n.last {
-		n.report(now)
+	if n.reported.IsZero() || n.standing() != n.last {
+		n.report(Report{})
 	}
 }
 
-func (n *node) withRole(r Report) Report {
+func (n *node) standing() (r Standing) {
 	if leader, ok := n.inner.(protocol.Leader); ok {
 		r.Term, r.Leads = leader.Leads()
 	}
@@ -112,9 +117,9 @@ func (n *node) withRole(r Report) Report {
 
 // report adds the node's role and its work.
 func (n *node) report(r Report) {
-	n.last, n.reported = n.withRole(Report{}), time.Now()
-	r = n.withRole(r)
-	r.Work, n.work = n.work, Work{}
+	n.last, n.reported = n.standing(), time.Now()
+	r.Standing, r.Work, n.work = n.last, n.work, Work{}
+	r.Counts = n.tally.Take()
 	n.send(r)
 }
 

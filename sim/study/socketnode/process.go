@@ -16,19 +16,20 @@ import (
 
 	"concord/protocol"
 	"concord/sim/study"
+	"concord/sim/study/ownnode"
 	"concord/sim/virtual"
 )
 
 // Config is a node's part of a study's settings.
 type Config struct {
-	Protocol string
+	// Protocol is the result of study.Chosen.Given. The process has the same defaults, also in unexported fields.
+	Protocol study.Pairs
 	Timeouts protocol.Timeouts
-	Groups   int
 
-	// Names has the name of each node, and Index is this node's place among them.
-	Names []string
-	Index int
-	Seed  uint64
+	// Names and Regions have the name and the region of each node, and Index is this node's place among them.
+	Names, Regions []string
+	Index          int
+	Seed           uint64
 	// Secret keeps other programs on the machine out of the cluster.
 	Secret []byte
 	// Dir is set by Start. It has only the runner's lock, because the node's disk is in memory.
@@ -59,16 +60,22 @@ type Report struct {
 	Response string
 	Refused  bool
 
+	Standing
+	Work
+}
+
+// Standing is what a node believes of itself.
+type Standing struct {
 	Term  uint64
 	Leads bool
 	Role  protocol.Role
-	Work
 }
 
 // Work is what a node has done since its last report, in modelled time.
 type Work struct {
 	Processor, Disk        time.Duration
 	Messages, Bytes, Syncs int
+	Counts                 ownnode.Counts
 	// Late is the time by which the machine has kept the node from its modelled pace.
 	Late time.Duration
 }

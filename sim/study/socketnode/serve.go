@@ -11,11 +11,13 @@ import (
 
 	"concord/protocol"
 	"concord/protocol/runner"
+	"concord/sim/study"
+	"concord/sim/study/ownnode"
 	"concord/transport/sockets"
 )
 
-// Serve runs a node until its standard input ends. choose returns the protocol that a Config names.
-func Serve(choose func(Config) (protocol.Protocol, error)) error {
+// Serve runs a node until its standard input ends. The subject has the protocol that the Config names.
+func Serve(subject *study.Subject) error {
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE) // the study ends, and then the node cleans up
 	orders, reports := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.Stdout)
 	os.Stdout = os.Stderr // for a protocol that prints
@@ -24,9 +26,9 @@ func Serve(choose func(Config) (protocol.Protocol, error)) error {
 		return err
 	}
 	defer os.RemoveAll(cfg.Dir) // the study may have been killed
-	start, err := choose(cfg)
+	chosen, err := subject.Choose(cfg.Protocol)
 	if err != nil {
-		return err
+		return fmt.Errorf("pass the same protocols to Main in each process: %w", err)
 	}
 	quiet := slog.New(slog.DiscardHandler)
 	listener, err := sockets.Config{Secret: cfg.Secret, Log: quiet}.Listen("127.0.0.1:0")
@@ -38,8 +40,9 @@ func Serve(choose func(Config) (protocol.Protocol, error)) error {
 	if orders.Decode(&first) != nil {
 		return listener.Close()
 	}
-	n := newNode(cfg, newNetwork(listener, cfg, first.Addresses), func(r Report) { _ = reports.Encode(r) })
-	r, err := runner.Start(runner.Config{Dir: cfg.Dir, Transport: n.net, Peers: cfg.Names, Log: quiet}, n.wrap(start))
+	n := newNode(cfg, newNetwork(listener, cfg, first.Addresses), ownnode.NewTally(chosen.Own()),
+		func(r Report) { _ = reports.Encode(r) })
+	r, err := runner.Start(runner.Config{Dir: cfg.Dir, Transport: n.net, Log: quiet}, n.wrap(chosen.Starter(cfg.Timeouts)))
 	if err != nil {
 		return fmt.Errorf("%s cannot start: %w", cfg.Names[cfg.Index], err)
 	}

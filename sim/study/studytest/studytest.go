@@ -39,7 +39,7 @@ func EverySetting(t *testing.T, subject *study.Subject, base string, hints ...st
 		t.Fatal(err)
 	}
 	seen := map[string]bool{}
-	for _, s := range subject.Settings() {
+	for _, s := range subject.Choices(setup) {
 		if s.About == "" && !seen[s.Name] && slices.Contains(cores, s.Owner.String()) {
 			seen[s.Name] = true
 			t.Logf("%s is taken for an experiment, and is not tried until it has a meaning", s.Name)
@@ -49,7 +49,7 @@ func EverySetting(t *testing.T, subject *study.Subject, base string, hints ...st
 			t.Errorf("%s needs a meaning and a name of its own, or must be hidden in Subject.Names", s.Name)
 		}
 		if seen[s.Name] = true; !hinted[s.Name] {
-			r.try(common, s.Name, others(s, s.Get(setup)))
+			r.try(common, s.Name, others(s.Setting, s.Text()))
 		}
 	}
 }
