@@ -12,9 +12,6 @@ import (
 	"concord/sim/study/report"
 )
 
-// repeatSuffix ends the name of the file that repeats a study.
-const repeatSuffix = ".study.yaml"
-
 // newDirectory makes the first of figures/NAME, figures/NAME-2, ... that does not exist.
 func newDirectory(name string) (string, error) {
 	if err := os.MkdirAll("figures", 0o755); err != nil {
@@ -40,11 +37,11 @@ func checkDirectory(dir, name string, plan *study.Plan) error {
 	}
 	entries, _ := os.ReadDir(dir) // writing reports a bad directory
 	for _, e := range entries {
-		if other, ok := strings.CutSuffix(e.Name(), repeatSuffix); ok && exists(other+"-runs.csv") {
+		if other, ok := strings.CutSuffix(e.Name(), report.StudySuffix); ok && exists(other+"-runs.csv") {
 			return fmt.Errorf("%s has the results of another study (%s): %s", dir, other+"-runs.csv", advice)
 		}
 	}
-	for _, file := range append(report.Names(name, plan), name+repeatSuffix) {
+	for _, file := range append(report.Names(name, plan), name+report.StudySuffix) {
 		if exists(file) {
 			return fmt.Errorf("%s would be overwritten: %s", filepath.Join(dir, file), advice)
 		}
@@ -54,7 +51,7 @@ func checkDirectory(dir, name string, plan *study.Plan) error {
 
 // repeats tells whether the same plan has written into a directory before.
 func repeats(dir, name string, plan *study.Plan) bool {
-	before, missing := os.ReadFile(filepath.Join(dir, name+repeatSuffix))
+	before, missing := os.ReadFile(filepath.Join(dir, name+report.StudySuffix))
 	now, err := plan.File()
 	return missing == nil && err == nil && study.SameFile(string(before), now)
 }

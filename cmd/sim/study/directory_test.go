@@ -13,7 +13,7 @@ func TestNoInputIsOverwritten(t *testing.T) {
 	f := newFolder(t)
 	f.write("in/mine.study.yaml", "# mine\nsubject: toy\nquick: {seeds: 2}\n")
 	lines := []string{"in/mine.study.yaml -quick -out in", "in/mine.study.yaml -out in/../in"}
-	for _, name := range []string{"toy-runs.csv", "toy-series.csv", "toy.txt"} {
+	for _, name := range []string{"toy-runs.csv", "toy-series.csv", "toy.txt", "toy.html"} {
 		f.write(name+".d/"+name, sample)
 		lines = append(lines, "toy -latency="+name+".d/"+name+" -out "+name+".d")
 	}
@@ -33,7 +33,7 @@ func TestResultsAreNeitherLostNorMixed(t *testing.T) {
 	f.run(0, "toy -loss=10")
 	first := f.files("figures/toy")
 	assert.Contains(t, f.run(0, "toy -measure=sent"), "toy-2")
-	assert.Len(t, f.files("figures/toy-2"), 5)
+	assert.Len(t, f.files("figures/toy-2"), 6)
 	for _, line := range []string{"toy", "toy -loss=10 -seeds=3", "raft", "figures/toy/toy.study.yaml -measure=sent"} {
 		assert.Regexp(t, "results of another study.*-out", f.run(2, line+" -out figures/toy"))
 	}

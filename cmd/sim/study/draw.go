@@ -9,23 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"concord/internal/text/escape"
-
 	"concord/cmd/sim/arguments"
 	"concord/cmd/sim/traces"
 	"concord/sim/study"
-	"concord/sim/study/report"
 )
-
-// drawCommand returns the commands for the runs of a study file.
-func drawCommand(file string) report.DrawCommand {
-	if strings.HasPrefix(file, "-") {
-		file = "./" + file
-	}
-	return func(row int, seed uint64) string {
-		return arguments.Named("go run ./cmd/{program} study ") + fmt.Sprintf("%s -draw=%d:%d", escape.Shell(file), row, seed)
-	}
-}
 
 // drawViolation repeats the run that -draw names, writes its space-time diagram, and returns the exit code.
 func (c *command) drawViolation(plan *study.Plan) int {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/base64"
+	"html"
 	"io"
 	"os"
 	"path/filepath"
@@ -37,6 +38,16 @@ func TestThePrintedCommandDrawsTheViolation(t *testing.T) {
 	assert.Contains(t, f.run(1, "'my study/raft.study.yaml' -draw=1:"+command[2]), "has no violation")
 	assert.Contains(t, f.run(2, "'my study/raft.study.yaml' -draw=3:1"), "from 1 to 2")
 	assert.Contains(t, f.run(2, "gossip -draw=1:1"), "no violations to draw")
+}
+
+func TestTheCommandOnThePageRepeatsTheStudy(t *testing.T) {
+	f := newFolder(t)
+	f.run(0, "toy -vary loss=0,20 -seeds=3 -out 'my study'")
+	first := f.files("my study")
+	command := regexp.MustCompile(`id="command">go run ./cmd/sim study (.*)</code>`).FindStringSubmatch(first["toy.html"])
+	require.NotNil(t, command)
+	f.run(0, html.UnescapeString(command[1]))
+	assert.Equal(t, first["toy-runs.csv"], f.files("figures/toy")["toy-runs.csv"])
 }
 
 func TestARunThatAViolationEndsHasFailed(t *testing.T) {

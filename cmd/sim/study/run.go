@@ -20,6 +20,7 @@ import (
 	"golang.org/x/term"
 
 	"concord/cmd/sim/arguments"
+	"concord/internal/text/escape"
 	"concord/internal/version"
 	"concord/sim/study"
 	"concord/sim/study/report"
@@ -33,7 +34,7 @@ func Run(name string, plan *study.Plan, dir string, parallel int) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	noteCommit(plan)
-	repeat := report.File{Name: name + repeatSuffix}
+	repeat := report.File{Name: name + report.StudySuffix}
 	again := repeats(dir, name, plan)
 	var err error
 	if repeat.Text, err = plan.File(); err == nil && !again {
@@ -45,7 +46,7 @@ func Run(name string, plan *study.Plan, dir string, parallel int) int {
 	limitMemory(plan, parallel)
 	failure := watch(ctx, name, plan, parallel)
 	stop()
-	files := append(report.Files(name, plan, drawCommand(filepath.Join(dir, repeat.Name))), repeat)
+	files := append(report.Files(name, plan, repeatCommand(filepath.Join(dir, repeat.Name))), repeat)
 	fmt.Println(files[0].Text)
 	if failure != nil && again && hasMore(dir, files[1]) {
 		fmt.Fprintln(os.Stderr, "The earlier results in", study.Printable(dir), "have more runs, and stay.")
@@ -69,6 +70,14 @@ func Run(name string, plan *study.Plan, dir string, parallel int) int {
 		return complain(fmt.Errorf("no run measured %s: choose another measure or scenario", names), 2)
 	}
 	return 0
+}
+
+// repeatCommand returns the command that runs a study file.
+func repeatCommand(file string) string {
+	if strings.HasPrefix(file, "-") {
+		file = "./" + file
+	}
+	return arguments.Named("go run ./cmd/{program} study ") + escape.Shell(file)
 }
 
 // brokeOff tells whether a violation has left a run without measures.

@@ -79,6 +79,8 @@ func (f folder) files(dir string) map[string]string {
 			require.NoError(f, xml.Unmarshal(text, new(any)), e.Name())
 			require.NotContains(f, string(text), "NaN", e.Name())
 			require.Less(f, len(text), 40_000, e.Name())
+		} else if strings.HasSuffix(e.Name(), ".html") { // its command names the directory
+			all[e.Name()] = strings.ReplaceAll(string(text), " study "+dir+"/", " study DIR/")
 		}
 	}
 	return all
@@ -98,7 +100,7 @@ func TestTheWrittenFileRepeatsTheStudyWithAnyParallelism(t *testing.T) {
 	f.run(0, "first/toy.study.yaml -parallel=7 -out second")
 	first := f.files("first")
 	assert.Equal(t, first, f.files("second"))
-	assert.Len(t, first, 7)
+	assert.Len(t, first, 8)
 	assert.Regexp(t, `(?s)commit: .*#   retry-interval: 1s\n#   tries: 20\n`, first["toy.study.yaml"])
 	assert.Regexp(t, `^loss,backoff,seed,delivery \(ms\),sent,waited \(ms\),censored,hash\n0,on,5,3\d\.`,
 		first["toy-runs.csv"])

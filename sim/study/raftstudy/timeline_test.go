@@ -176,7 +176,7 @@ plots: [{measure: outage}, {measure: throughput}, {measure: read-outage, percent
 	require.NoError(t, err)
 	require.NoError(t, p.Run(t.Context(), 1, func(int) {}))
 	warnings := map[string]int{}
-	for _, f := range report.Files("x", p, nil) {
+	for _, f := range report.Files("x", p, "") {
 		warnings[f.Name] = strings.Count(f.Text, "had not ended")
 	}
 	assert.Subset(t, warnings, map[string]int{"x.txt": 2, "outage.svg": 1, "throughput.svg": 0, "read-outage.svg": 2})

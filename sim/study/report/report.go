@@ -1,4 +1,4 @@
-// Package report turns the runs of a study into tables, CSV files and plots.
+// Package report turns the runs of a study into tables, CSV files, plots, and a page that has the tables and the plots.
 package report
 
 import (
@@ -17,9 +17,13 @@ import (
 // File is one result of a study.
 type File struct{ Name, Text string }
 
-// Files returns the results of the runs that have ended. The first file has the tables, and the second the runs.
-func Files(name string, p *study.Plan, draw DrawCommand) []File {
-	r := report{Plan: p, draw: draw}
+// StudySuffix ends the name of the study file that repeats a study.
+const StudySuffix = ".study.yaml"
+
+// Files returns the results of the runs that have ended. The first file has the tables, the second the runs, and the last
+// is the page. repeat is the command that runs the study again.
+func Files(name string, p *study.Plan, repeat string) []File {
+	r := report{Plan: p, repeat: repeat}
 	r.capacity = r.aboutCapacity()
 	r.peaks = r.findPeaks()
 	files := []File{{name + ".txt", r.text()}, {name + "-runs.csv", r.runs()}}
@@ -29,17 +33,18 @@ func Files(name string, p *study.Plan, draw DrawCommand) []File {
 	if r.capacity && r.has(study.Requests) {
 		files = append(files, File{name + "-hosts.csv", r.hosts()})
 	}
+	var plots []File
 	for _, plot := range r.plots() {
 		if r.has(plot.Measure) {
-			files = append(files, File{cmp.Or(plot.Name, plot.Measure) + ".svg", r.chart(plot).svg()})
+			plots = append(plots, File{cmp.Or(plot.Name, plot.Measure) + ".svg", r.chart(plot).svg()})
 		}
 	}
-	return files
+	return append(append(files, plots...), File{name + ".html", r.page(name, plots)})
 }
 
 // Names returns the names that Files may give, before the runs have shown what they measure.
 func Names(name string, p *study.Plan) []string {
-	names := []string{name + ".txt", name + "-runs.csv", name + "-series.csv", name + "-hosts.csv"}
+	names := []string{name + ".txt", name + "-runs.csv", name + "-series.csv", name + "-hosts.csv", name + ".html"}
 	if p.Plots == nil && p.Loads().Values != nil {
 		names = append(names, latencyAgainstThroughput.Name+".svg")
 	}
@@ -54,8 +59,8 @@ func Names(name string, p *study.Plan) []string {
 
 type report struct {
 	*study.Plan
-	draw     DrawCommand
-	capacity bool // see aboutCapacity
+	repeat   string // the command
+	capacity bool   // see aboutCapacity
 	peaks    []peak
 }
 

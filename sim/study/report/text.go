@@ -19,7 +19,7 @@ const pageWidth = 120
 
 func (r report) text() string {
 	var head []string
-	for line := range strings.Lines(cmp.Or(r.Title, "A study of "+r.Subject) + "\n" + r.About) {
+	for line := range strings.Lines(r.title() + "\n" + r.About) {
 		head = append(head, strings.TrimSpace(study.Printable(line)))
 	}
 	head = append(head, study.Printable(r.method()))
@@ -31,6 +31,8 @@ func (r report) text() string {
 	}
 	return strings.Join(parts, "\n\n") + "\n"
 }
+
+func (r report) title() string { return cmp.Or(r.Title, "A study of "+r.Subject) }
 
 // results are the tables, with the lists that belong to them.
 func (r report) results() []section {

@@ -9,9 +9,6 @@ import (
 	"concord/sim/study"
 )
 
-// DrawCommand returns the command that draws the violation of a run. The rows of the table count from 1.
-type DrawCommand func(row int, seed uint64) string
-
 const unsafeMark = "UNSAFE"
 
 func violates(run *study.Result) bool { return run != nil && run.Violation != nil }
@@ -88,7 +85,7 @@ func (r report) violation(c *study.Cell) (summary, detail, command string) {
 	i := slices.IndexFunc(c.Runs, violates)
 	v, seed := c.Runs[i].Violation, r.From+uint64(i)
 	summary = fmt.Sprintf("%s%s: seed %d fails the check '%s'.", cellVerdict(c), r.among([]*study.Cell{c}), seed, v.Property)
-	if command = "Draw it: " + r.draw(slices.Index(r.Cells, c)+1, seed); c.InRealTime() {
+	if command = fmt.Sprintf("Draw it: %s -draw=%d:%d", r.repeat, slices.Index(r.Cells, c)+1, seed); c.InRealTime() {
 		command = "No seed repeats a run on sockets: look for the violation with lab.Test."
 	}
 	return study.Printable(summary), study.Printable(v.Detail), study.Printable(command)

@@ -54,7 +54,7 @@ func flawedFiles(t *testing.T, file string) map[string]string {
 
 func filesOf(p *study.Plan) map[string]string {
 	files := map[string]string{}
-	for _, f := range Files("x", p, func(row int, seed uint64) string { return fmt.Sprintf("draw %d:%d", row, seed) }) {
+	for _, f := range Files("x", p, "study x") {
 		files[f.Name] = f.Text
 	}
 	return files
@@ -72,12 +72,12 @@ plots:
 - {name: series, measure: size}
 - {name: safe, measure: size, where: {risk: 1}}`)
 	for text, times := range map[string]int{"UNSAFE in 2 of 4 runs\n": 2, "UNSAFE in 2 of 2 runs\n": 2, "%) UNSAFE": 1,
-		"of (risk=2): seed 2 fails the check 'freshness'.\n  b read an old value\n  Draw it: draw 2:2\n": 1,
-		"Warning: in 2 of 4 runs of (risk=2): It was idle.":                                              1} {
+		"of (risk=2): seed 2 fails the check 'freshness'.\n  b read an old value\n  Draw it: study x -draw=2:2\n": 1,
+		"Warning: in 2 of 4 runs of (risk=2): It was idle.":                                                       1} {
 		assert.Equal(t, times, strings.Count(files["x.txt"], text), "%s in\n%s", text, files["x.txt"])
 	}
 	for name, mark := range map[string]string{"lines": "> ", "bars": ">980 ", "cdf": "risk=2 ", "series": "risk=2 "} {
-		assert.Regexp(t, "(?s)draw 2:2<.*It was idle.*"+mark+"UNSAFE<", files[name+".svg"])
+		assert.Regexp(t, "(?s)-draw=2:2<.*It was idle.*"+mark+"UNSAFE<", files[name+".svg"])
 	}
 	assert.NotContains(t, files["safe.svg"], "UNSAFE")
 	assert.Contains(t, files["safe.svg"], "no violation in 4 runs (4 checked for stale reads)")
