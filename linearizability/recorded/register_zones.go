@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	lin "concord/linearizability"
 )
@@ -107,8 +108,17 @@ func (r *accesses) arrange() (found lin.Inspection) {
 	return found
 }
 
+// shown is when the responses have shown the whole zone. A write without a response shows in the first read of its value.
+func (z *zone) shown() time.Duration {
+	if z.beginsLast.Outcome != lin.Done {
+		return z.endsFirst.Return
+	}
+	return z.beginsLast.Return
+}
+
+// interleaved blames the later response, as the search does.
 func interleaved(a, b *zone) lin.Inspection {
-	if a.beginsLast.Return < b.beginsLast.Return {
+	if a.shown() < b.shown() {
 		a, b = b, a
 	}
 	return misfit(fmt.Sprintf("It follows %s, but %s follows %s. So a value would have to come back without a write.",
