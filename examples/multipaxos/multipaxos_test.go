@@ -13,10 +13,10 @@ import (
 
 var bug = flag.Bool("bug", false, "a new leader keeps the values in its own log, whatever others have accepted")
 
-func system(c Config) *lab.System {
+func system(c Config, model lab.Model) *lab.System {
 	c.Timeouts = protocol.Timeouts{Election: 400 * time.Millisecond, Spread: 400 * time.Millisecond,
 		Heartbeat: 150 * time.Millisecond}
-	s := lab.Protocol(c.Start, lab.Register)
+	s := lab.Protocol(c.Start, model)
 	s.Tolerates = 1
 	return s
 }
@@ -43,19 +43,19 @@ func agreement(nodes []lab.Node) error {
 
 func TestSeeds(t *testing.T) {
 	t.Parallel()
-	s := system(Config{bug: *bug})
+	s := system(Config{bug: *bug}, lab.Register)
 	s.Invariant = agreement
 	lab.Test(t, s)
 }
 
 func TestFiveThatStepDown(t *testing.T) {
 	t.Parallel()
-	s := system(Config{StepDown: true})
+	s := system(Config{StepDown: true}, lab.Keys(2))
 	s.Nodes, s.Tolerates, s.Invariant = 5, 2, agreement
 	lab.Test(t, s)
 }
 
 func TestBugIsFound(t *testing.T) {
 	t.Parallel()
-	exampletest.SeedsFindTheBug(t, system(Config{bug: true}))
+	exampletest.SeedsFindTheBug(t, system(Config{bug: true}, lab.Register))
 }

@@ -1,5 +1,5 @@
-// Package multipaxos is Multi-Paxos with a stable leader (Lamport, "Paxos Made Simple", section 3). It replicates one
-// register, whose requests "write VALUE" and "read" both take a slot of the log. It never compacts that log.
+// Package multipaxos is Multi-Paxos with a stable leader (Lamport, "Paxos Made Simple", section 3). It replicates
+// keys with values. Each protocol.Access, whether a write or a read, takes a slot of the log. It never compacts that log.
 //
 // Each node is a proposer, an acceptor and a learner. A leader runs phase 1 once for all open slots, and then only
 // phase 2. The papers leave the election open. Here a node campaigns when it gets no heartbeats, and sends them once it
@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"concord/protocol"
 )
@@ -56,9 +55,9 @@ type node struct {
 	proposer
 	journal journal
 
-	chosen   int // the slots below it are chosen and applied
-	register string
-	waiters  map[int]waiter // by slot
+	chosen  int // the slots below it are chosen and applied
+	values  map[string]string
+	waiters map[int]waiter // by slot
 }
 
 // Start is a protocol.Protocol.
@@ -66,7 +65,7 @@ func (c Config) Start(env *protocol.Env) (protocol.Node, error) {
 	if c.Heartbeat <= 0 || c.Election <= c.Heartbeat || c.Spread < 0 {
 		return nil, errors.New("multipaxos: the timeouts need 0 < Heartbeat < Election, and 0 <= Spread")
 	}
-	n := &node{Config: c, env: env, waiters: map[int]waiter{}}
+	n := &node{Config: c, env: env, values: map[string]string{}, waiters: map[int]waiter{}}
 	n.follow()
 	return n, n.replay()
 }
@@ -103,10 +102,9 @@ func (n *node) Flush() {
 // learn applies the slots below end.
 func (n *node) learn(end int) {
 	for ; n.chosen < end; n.chosen++ {
-		p, response := n.log[n.chosen], n.register
-		if value, writes := strings.CutPrefix(p.Command, "write "); writes {
-			n.register, response = value, "ok"
-		}
+		p := n.log[n.chosen]
+		access, _ := protocol.ParseAccess(p.Command) // a gap has no command, and changes nothing
+		response := access.Apply(n.values)
 		if w, ok := n.waiters[n.chosen]; ok && w.origin == p.Origin {
 			w.call.Respond(response)
 		} else if ok {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 
 	"concord/protocol"
 	"concord/transport"
@@ -117,16 +116,16 @@ func (n *node) onPromise(from protocol.Addr, m message) {
 }
 
 func (n *node) OnRequest(c *protocol.Call) {
-	switch command, _ := c.Request.(string); {
-	case command != "read" && !strings.HasPrefix(command, "write "):
-		c.Refuse(errors.New(`say "read" or "write VALUE"`))
+	switch access, ok := protocol.ParseAccess(c.Request); {
+	case !ok:
+		c.Refuse(errors.New(`say "read KEY" or "write KEY VALUE"`))
 	case n.phase != 2:
 		c.Refuse(errors.New("this node is not the leader: try another"))
 	case len(n.log)-n.chosen >= maxOpen:
 		c.Refuse(errors.New("too many commands wait for a majority: retry later"))
 	default:
 		n.waiters[len(n.log)] = waiter{c, n.ballot}
-		n.propose(len(n.log), proposal{Origin: n.ballot, Command: command})
+		n.propose(len(n.log), proposal{Origin: n.ballot, Command: access.String()})
 	}
 }
 

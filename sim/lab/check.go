@@ -15,10 +15,11 @@ const searchLimit = 30 * time.Second
 
 // checked is a history as the checker gets it.
 type checked struct {
-	object  lin.Object
-	finding lin.Finding
-	hint    string  // for a violation
-	blamed  *record // the operation of a violation that needed no search
+	object   lin.Object
+	findings []lin.Finding // of its keys
+	finding  lin.Finding   // the last of those
+	hint     string        // for a violation
+	blamed   *record       // the operation of a violation that needed no search
 }
 
 func newChecked(initial lin.State, records []record, action func(*record) lin.Action) *checked {
@@ -60,7 +61,7 @@ func judge(s subject, h *history, thorough bool) (*checked, *Violation) {
 	c, v := s.check(h, thorough)
 	ctx, cancel := context.WithTimeout(context.Background(), searchLimit)
 	defer cancel()
-	c.finding = c.object.Check(ctx, nil)
+	c.search(ctx)
 	found, isViolation := errors.AsType[*lin.Violation](c.finding.Err)
 	switch {
 	case v != nil || c.finding.Err == nil:

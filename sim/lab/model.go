@@ -23,6 +23,8 @@ type Model struct {
 	Request func(r *prng.Rand, number int) string
 	// Step returns the state after a request, and its response.
 	Step func(state, request string) (next, response string)
+	// Key, if not nil, returns the key of a request. Each key then has a state of its own, and is checked alone.
+	Key func(request string) string
 }
 
 // Register holds one value, at first "". "write VALUE" responds "ok", and "read" responds with the value.

@@ -228,7 +228,7 @@ func (r *Run) WriteHTML(w io.Writer, replay string) error {
 		page.Facts = append(page.Facts, [2]string{"hosts", line})
 	}
 	if r.checked != nil {
-		page.Findings = []lin.Finding{r.checked.finding}
+		page.Findings = r.checked.findings
 	}
 	if v := r.Violation; v != nil {
 		page.Verdict, page.Undecided = v, v.Property == "undecided"
