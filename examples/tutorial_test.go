@@ -102,7 +102,7 @@ func TestLatencyAgainstThroughput(t *testing.T) {
 func TestExamplesAreShort(t *testing.T) {
 	t.Parallel()
 	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199,
-		"jobs": 399, "craq": 199, "pigpaxos": 199, "chain": 249} {
+		"jobs": 399, "craq": 199, "pigpaxos": 199, "chain": 249, "epaxos": 349} {
 		files, err := os.ReadDir(example)
 		require.NoError(t, err)
 		lines := 0
