@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -69,6 +70,14 @@ func (n Network) RegionOf(host int) string {
 		return ""
 	}
 	return n.Latency.regions[host%len(n.Latency.regions)]
+}
+
+// FindRegion returns the place of a region in the matrix, however its name is spelt.
+func (n Network) FindRegion(name string) (int, error) {
+	if i := slices.IndexFunc(n.Latency.regions, func(r string) bool { return spelling(r) == spelling(name) }); i >= 0 {
+		return i, nil
+	}
+	return 0, setting.OneOf("region", name, n.Latency.regions)
 }
 
 // HostsIn returns those of the first hosts that are in a region, or an error if there is none.

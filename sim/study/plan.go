@@ -64,7 +64,9 @@ func (s Study) Plan(subjects []*Subject, read func(name string) (string, error))
 	if err := p.fill(labels, variants, read); err != nil {
 		return nil, err
 	}
-	return p, p.checkViews()
+	err = p.checkViews()
+	p.listPercentiles()
+	return p, err
 }
 
 // fill makes the cells, and refuses a setting that matters in none of those that have it.

@@ -21,6 +21,7 @@ type Protocol struct {
 	Config       starter
 	Measures     []protocol.Measure
 	Reads        string
+	Keys         bool
 }
 
 type starter interface {
@@ -100,7 +101,7 @@ var validName = regexp.MustCompile(`^[A-Za-z][\w-]{0,63}$`)
 
 // CheckProtocols reports a protocol that cannot be studied. options are further names that no setting may have.
 func (s *Subject) CheckProtocols(options ...string) error {
-	taken := map[string]bool{presetName: true, VariantName: true}
+	taken := map[string]bool{presetName: true, VariantName: true, Site: true}
 	for _, name := range options {
 		taken[name] = true
 	}
@@ -145,7 +146,7 @@ func (s *Subject) checkMeasures(p Protocol) error {
 		switch column, _ := s.Measure(m.Name); {
 		case !validName.MatchString(m.Name):
 			return fmt.Errorf("the measure %q needs a Name of letters, digits and hyphens, such as fast-path", m.Name)
-		case !column.Own || seen[m.Name]:
+		case !column.Own || seen[m.Name] || m.Name == Site:
 			return fmt.Errorf("there is already a measure %q: choose another Name", m.Name)
 		case column.Unit != m.Unit:
 			return fmt.Errorf("another protocol measures %q in %q: choose that Unit, or another Name", m.Name, column.Unit)

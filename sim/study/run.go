@@ -32,6 +32,7 @@ func (p *Plan) Run(ctx context.Context, parallel int, progress func(done int)) e
 			o := outcome{job: job}
 			o.result, o.err = p.Cells[job%len(p.Cells)].watch(p.From+uint64(job/len(p.Cells)),
 				func(share float64) { p.progress.set(job, share*p.weight(job)) })
+			p.digest(&o.result)
 			p.progress.finish(job, p.weight(job))
 			select {
 			case outcomes <- o:

@@ -63,6 +63,8 @@ type Measure struct {
 	Appended bool
 	// OfCapacity tells that it is about the limits of the hosts. A report shows it on request, or for Result.AboutCapacity.
 	OfCapacity bool
+	// Sampled tells that it is the mean of Result.Samples. Each percentile of those is a measure too, such as commit-p99.9.
+	Sampled bool
 	// Own tells that only the protocols that list it have it.
 	Own bool
 }
@@ -136,6 +138,10 @@ type Result struct {
 	Values map[string]float64
 	// Series have the same times for all seeds, but may end early after a violation.
 	Series map[string][]Point
+	// Samples has the sorted values of the single requests, for each Sampled measure.
+	Samples map[string][]float64
+	// Sites has the Values, Samples and Unbounded of the requests from each site. See Sited.
+	Sites map[string]*Result
 	// Drawn has the settings that the seed chose, such as the leader's region. Reports split the runs by them.
 	Drawn Pairs
 	// Hash is that of the trace. It depends on what happened, never directly on the settings.

@@ -33,7 +33,7 @@ func (p *Plan) settleTypes() {
 			}
 			runs = append(runs, r)
 			for name := range r.Values {
-				if strings.Contains(name, ".") {
+				if _, _, percentile := p.Of.percentileOf(name); strings.Contains(name, ".") && !percentile {
 					sent[name] = true
 				}
 			}

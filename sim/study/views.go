@@ -20,13 +20,18 @@ func (p *Plan) checkViews() (err error) {
 	if p.Table, err = keep("table", p.Table, p.checkQuantity); err != nil {
 		return err
 	}
-	if p.Published, err = keep("published", p.Published, p.checkPublished); err != nil {
+	bySite := p.BySite()
+	planOf := func(view interface{ NamesSite() bool }) *Plan {
+		return map[bool]*Plan{false: p, true: bySite}[view.NamesSite()]
+	}
+	p.Published, err = keep("published", p.Published, func(f *Published) error { return planOf(f).checkPublished(f) })
+	if err != nil {
 		return err
 	}
 	names := map[string]bool{}
 	p.Plots, err = keep("plots", p.Plots, func(plot *Plot) error {
 		name := cmp.Or(plot.Name, plot.Measure)
-		if err := p.checkPlot(plot); err != nil {
+		if err := planOf(plot).checkPlot(plot); err != nil {
 			return err
 		}
 		if names[name] || !fileName.MatchString(name) {
@@ -61,6 +66,10 @@ func (s *Subject) Measure(name string) (Measure, error) {
 		} else if messageType != "" && m.Name == whole+byType {
 			return Measure{Name: name, Unit: m.Unit, About: whole + " of the type " + messageType, Appended: true}, nil
 		}
+	}
+	if of, _, ok := s.percentileOf(name); ok {
+		about := "percentile " + name[len(of.Name+"-p"):] + " of the latencies whose mean is " + of.Name
+		return Measure{Name: name, Unit: of.Unit, About: about, Appended: true, OfCapacity: of.OfCapacity}, nil
 	}
 	return Measure{}, setting.OneOf("measure", name, names)
 }
@@ -119,6 +128,9 @@ func (p *Plan) checkDimension(name string) error {
 	for _, d := range p.Dimensions {
 		names = append(names, d.Name)
 	}
+	if name == Site && p.Sites().Values == nil {
+		return errors.New("no client has a site: that needs requests, a CSV file as latency, and client-regions other than leader")
+	}
 	return setting.OneOf("varied setting", name, names)
 }
 
@@ -138,7 +150,9 @@ func (p *Plan) checkPlot(plot *Plot) error {
 		setting.OneOf("log", cmp.Or(plot.Log, "x"), []string{"x", "y", "xy"}),
 		p.checkQuantity(&plot.Quantity), p.checkWhere(&plot.Where))
 	if plot.X != "" && p.Across(*plot) == "" {
-		if unknown := p.checkDimension(plot.X); unknown != nil {
+		if unknown := p.checkDimension(plot.X); plot.X == Site {
+			err = cmp.Or(err, unknown)
+		} else if unknown != nil {
 			err = cmp.Or(err, fmt.Errorf("%w; x may also be a measure", unknown))
 		}
 	}
@@ -155,7 +169,7 @@ func (p *Plan) checkPlot(plot *Plot) error {
 	case kind == "lines" && numbers == nil && p.Across(*plot) == "":
 		return errors.New("lines need a varied setting with numbers as x: choose bars")
 	case kind == "cdf" && plot.Statistic != "":
-		return errors.New("a cdf shows all runs: leave out the statistic")
+		return errors.New("a cdf shows all values: leave out the statistic")
 	case (kind == "cdf" || kind == "series") && (plot.X != "" || plot.PercentOf != nil):
 		return fmt.Errorf("a %s has neither x nor percent-of", kind)
 	case kind != "cdf" && kind != "series" && plot.UpTo != 0, !(plot.UpTo >= 0) || math.IsInf(plot.UpTo, 0):

@@ -43,6 +43,9 @@ type Protocol struct {
 	// it because a ranking of throughputs depends on how reads are served. If that depends on a setting, give the Config
 	// a method Reads() string instead.
 	Reads string
+	// Keys tells that the protocol also implements lab.Keys. The settings keys, zipf and conflicts then give it the
+	// requests "write KEY VALUE" and "read KEY", which protocol.ParseAccess reads. Otherwise all requests are for one key.
+	Keys bool
 }
 
 // Config is a struct, or a pointer to a struct, whose exported fields are settings of a study: the field FastQuorum is
@@ -82,7 +85,7 @@ func subjects(protocols []Protocol) ([]*study.Subject, error) {
 	})
 	for _, p := range protocols {
 		all = append(all, study.Protocol{Name: p.Name, Start: p.Start, WithTimeouts: p.WithTimeouts, Config: p.Config,
-			Measures: p.Measures, Reads: p.Reads})
+			Measures: p.Measures, Reads: p.Reads, Keys: p.Keys})
 	}
 	raft := raftstudy.Subject.With(all...)
 	return []*study.Subject{gossipstudy.Subject, raft}, raft.CheckProtocols(command.OptionNames()...)

@@ -17,6 +17,41 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// drawn returns the events on a page.
+func (f folder) drawn(name string) string {
+	page, err := os.ReadFile(filepath.Join(f.dir, name))
+	require.NoError(f, err)
+	packed := regexp.MustCompile(`H4sI[^"]+`).Find(page) // the beginning of gzip in Base64
+	unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(packed)))
+	require.NoError(f, err)
+	events, err := io.ReadAll(unpacked)
+	require.NoError(f, err)
+	return string(events)
+}
+
+// The text, the page and the plots each name a command for each unsafe row.
+func TestEachPrintedCommandDrawsTheReadsOfItsExplanation(t *testing.T) {
+	f := newFolder(t)
+	out := f.run(0, "raft -scenario=load -latency=five-regions.csv -servers=3 -duration=2s -clients=10 -protocol=chain -vary weak=off,on "+
+		"-vary write-share=20,50 -seeds=2 -from=5 -measure=read-p50 -out o")
+	printed := regexp.MustCompile(`Draw it: go run ./cmd/sim study (\S+ -draw=(\d+):(\d+))`)
+	commands, files := printed.FindAllStringSubmatch(out, -1), f.files("o")
+	require.Len(t, commands, 2, out)
+	for _, name := range []string{"raft.txt", "read-p50.svg", "read-p50-by-site.svg"} {
+		assert.Equal(t, commands, printed.FindAllStringSubmatch(files[name], -1), name)
+	}
+	for _, command := range commands {
+		assert.Contains(t, files["raft.html"], "DIR/raft.study.yaml -draw="+command[2]+":"+command[3])
+		explanation := regexp.MustCompile(`register: no order has room for .*`).FindString(f.run(0, command[1]))
+		assert.Contains(t, out, "  "+explanation+"\n  "+command[0])
+		reads := regexp.MustCompile(`read = (\d+) \[(#\d+) at`).FindAllStringSubmatch(explanation, -1)
+		require.NotEmpty(t, reads, explanation)
+		for _, read := range reads {
+			assert.Contains(t, f.drawn("o/raft-violation-"+command[2]+"-"+command[3]+".html"), read[2]+" ends: read → "+read[1]+`"`)
+		}
+	}
+}
+
 // A lease that outlasts the election timeout of the other servers is unsafe.
 func TestThePrintedCommandDrawsTheViolation(t *testing.T) {
 	f := newFolder(t)
@@ -26,14 +61,7 @@ func TestThePrintedCommandDrawsTheViolation(t *testing.T) {
 	command := regexp.MustCompile(`Draw it: go run ./cmd/sim study (.*-draw=2:(\d+))\n`).FindStringSubmatch(out)
 	require.NotNil(t, command, out)
 	assert.Contains(t, f.run(0, command[1]), "fails the check 'stale read'")
-	page, err := os.ReadFile(filepath.Join(f.dir, "my study", "raft-violation-2-"+command[2]+".html"))
-	require.NoError(t, err)
-	packed := regexp.MustCompile(`H4sI[^"]+`).Find(page) // the beginning of gzip in Base64
-	unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(packed)))
-	require.NoError(t, err)
-	events, err := io.ReadAll(unpacked)
-	require.NoError(t, err)
-	assert.Contains(t, string(events), "stale read: a reads key")
+	assert.Contains(t, f.drawn("my study/raft-violation-2-"+command[2]+".html"), "stale read: a reads key")
 
 	assert.Contains(t, f.run(1, "'my study/raft.study.yaml' -draw=1:"+command[2]), "has no violation")
 	assert.Contains(t, f.run(2, "'my study/raft.study.yaml' -draw=3:1"), "from 1 to 2")

@@ -166,3 +166,24 @@ func TestHelpListsOnlyTheSettingsOfTheProtocol(t *testing.T) {
 	}
 	assert.Contains(t, f.run(2, "raft -protocol=guage -help"), `did you mean "gauge"`)
 }
+
+func TestSitesAndKeysOnSockets(t *testing.T) {
+	f := newFolder(t)
+	f.write("far.csv", "RTT,east,west\neast,1,60\nwest,60,1\n")
+	out := f.run(0, "raft -protocol=epaxos -run-on=sockets -time-scale=1 -scenario=load -servers=1 -latency=far.csv -disk=none -clients=4 "+
+		"-keys=3 -duration=2s -seeds=1 -measure=commit-p1 -out a")
+	assert.Contains(t, out, "no violation in 1 runs (1 checked for linearizability)")
+	rows := f.rows("a", "raft-sites.csv")
+	fastest, err := strconv.ParseFloat(rows[2][slices.Index(rows[0], "commit-p1 (ms)")], 64)
+	assert.NoError(t, err)
+	assert.Equal(t, "west", rows[2][0])
+	assert.GreaterOrEqual(t, fastest, 60.0, "a busy machine can only add to the way")
+}
+
+func TestAViewBySiteNeedsSites(t *testing.T) {
+	f := newFolder(t)
+	assert.Contains(t, f.run(2, "raft -scenario=load -measure=commit -x=site"), "no client has a site")
+	const sited = "raft -scenario=load -latency=five-regions.csv -duration=1s -seeds=1 "
+	assert.Contains(t, f.run(2, sited+"-measure=syncs -x=site"), "no run measured syncs by site")
+	assert.Contains(t, f.run(2, sited+"-measure=commit-p100"), `there is no measure "commit-p100"`)
+}

@@ -3,6 +3,7 @@ package study
 import (
 	"concord/examples/chain"
 	"concord/examples/craq"
+	"concord/examples/epaxos"
 	"concord/examples/multipaxos"
 	"concord/examples/pigpaxos"
 	"concord/protocol"
@@ -16,8 +17,10 @@ var Subjects = []*study.Subject{gossipstudy.Subject, raftstudy.Subject.With(Prot
 
 // Protocols are the examples that can run in Raft's place. A variant's name is the same protocol with other defaults.
 var Protocols = []study.Protocol{
-	{Name: "multi-paxos", Config: multipaxos.Config{}, Reads: throughTheLog},
-	{Name: "multi-paxos-step-down", Config: multipaxos.Config{StepDown: true}, Reads: throughTheLog},
+	{Name: "multi-paxos", Config: multipaxos.Config{}, Reads: throughTheLog, Keys: true},
+	{Name: "multi-paxos-step-down", Config: multipaxos.Config{StepDown: true}, Reads: throughTheLog, Keys: true},
+	{Name: "epaxos", Start: epaxos.Start, Measures: epaxos.Measures, Keys: true,
+		Reads: "at any node, as commands that wait for their execution"},
 	{Name: "paxos", Start: pigpaxos.Config{}.Start, Reads: throughTheLog},
 	{Name: "pigpaxos", Config: pigpaxos.Config{}, Reads: throughTheLog},
 	{Name: "pigpaxos-fixed", Config: pigpaxos.Config{FixedRelays: true}, Reads: throughTheLog},

@@ -24,7 +24,7 @@ func TestMultiPaxosCommitsAsFastAsRaft(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []string{"raft", "multi-paxos"} {
 		setup, err := raftstudy.Subject.With(Protocols...).Setup(study.Words("protocol="+protocol+
-			" events=none duration=1s servers=3 clients=1 disk=5ms latency=wan.csv leader-region=z"),
+			" events=none duration=1s servers=3 clients=1 disk=5ms latency=wan.csv client-regions=leader leader-region=z"),
 			func(string) (string, error) { return "from,to,ms\nx,y,1\nx,z,20\ny,z,20\n", nil })
 		require.NoError(t, err)
 		for seed := range uint64(5) {

@@ -68,7 +68,7 @@ func (c *cluster) reportCapacity() {
 		values[study.MessagesPerRequest] = float64(c.messages+l.messages) / served
 		values[study.BytesPerRequest] = float64(c.bytes+l.bytes) / served
 	}
-	c.result.AboutCapacity = c.hasCosts() || c.remoteClients()
+	c.result.AboutCapacity = c.hasCosts() || c.Load.ClientRoundTrip > 0
 	if c.Load.Clients == 0 && c.overloaded() {
 		c.result.Troubles = append(c.result.Troubles, study.Overloaded)
 	}
@@ -92,15 +92,6 @@ func (c *cluster) reportSteadiness() {
 	}
 	if !overloaded {
 		c.warnIfBrief()
-		return
-	}
-	for _, measure := range []string{study.RequestLatency, "commit", "read"} {
-		for _, name := range []string{measure, measure + "-p99"} {
-			if _, measured := r.Values[name]; measured {
-				delete(r.Values, name)
-				r.Unbounded = append(r.Unbounded, name)
-			}
-		}
 	}
 }
 

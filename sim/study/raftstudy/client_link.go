@@ -1,12 +1,27 @@
 package raftstudy
 
 import (
+	"time"
+
 	"concord/sim/virtual"
 )
 
 // remoteClients tells whether the clients are on machines of their own. Their requests and responses then take time,
 // and the bandwidth of their server. A client's own link has no limit.
-func (s *setup) remoteClients() bool { return s.Load.ClientRoundTrip > 0 }
+func (s *setup) remoteClients() bool { return s.Load.ClientRoundTrip > 0 || s.clientRegions != nil }
+
+// delay draws the time that a request travels, or its response.
+func (l *clients) delay(r *request, response bool) time.Duration {
+	half := l.c.Load.ClientRoundTrip / 2
+	if r.site == nil {
+		return half
+	}
+	there, back := l.c.ways(r.site.region, r.at.index)
+	if response {
+		return half + back.Draw(l.ways)
+	}
+	return half + there.Draw(l.ways)
+}
 
 // carry takes a request to its server, where it waits for the processor.
 func (l *clients) carry(r *request, serve func()) {
@@ -20,6 +35,7 @@ func (l *clients) carry(r *request, serve func()) {
 			return
 		}
 		h.input(func() {
+			c.drawing.serve(r)
 			h.Charge(c.RequestCost + c.OfBytes(size))
 			serve()
 		})
@@ -29,7 +45,7 @@ func (l *clients) carry(r *request, serve func()) {
 		arrive()
 		return
 	}
-	c.After(c.Load.ClientRoundTrip/2, "request arrives", h.index, func() {
+	c.After(l.delay(r, false), "request arrives", h.index, func() {
 		c.passClientLink(virtual.Link{From: virtual.NoHost, To: h.index}, size, arrive)
 	})
 }
@@ -39,6 +55,7 @@ func (h *host) reply(r *request, ok bool, valueBytes int, arrived func()) {
 	c, size := h.c, valueBytes+h.c.HeaderBytes
 	arrive := func() {
 		c.clients.messages, c.clients.bytes = c.clients.messages+1, c.clients.bytes+size
+		c.drawing.end(r, ok)
 		if c.respond(r, ok); arrived != nil {
 			arrived()
 		}
@@ -50,7 +67,7 @@ func (h *host) reply(r *request, ok bool, valueBytes int, arrived func()) {
 	}
 	h.effect(0, func() {
 		c.passClientLink(virtual.Link{From: h.index, To: virtual.NoHost}, size, func() {
-			c.After(c.Load.ClientRoundTrip/2, "response", virtual.NoHost, arrive)
+			c.After(c.clients.delay(r, true), "response", virtual.NoHost, arrive)
 		})
 	})
 }

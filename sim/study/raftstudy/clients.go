@@ -2,7 +2,6 @@ package raftstudy
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"concord/prng"
@@ -16,38 +15,34 @@ const maxBackoff = 50 * time.Millisecond
 // clients send the requests of a run: at their rates, or each after the response to the one before.
 type clients struct {
 	c                    *cluster
-	keys, routes, pauses *prng.Rand
+	routes, pauses, ways *prng.Rand
+	keys                 keys
+	sites                []*site // to which the clients are assigned in turn; nil: they have none
 	awaiting             []*client
 
+	outcomes
 	sent               uint64
-	measured, pending  int // requests from time zero on, and those of them that have not ended
+	pending            int // requests from time zero on that have not ended
 	timeouts, refusals int // of the requests from time zero on
 	messages, bytes    int // of the requests and responses since time zero
 	stored             int // bytes of all writes at all nodes of the lab
 	backlog            backlog
-	writes, reads      successes
 	metDeposed         bool
 	sparedDeposed      bool // a read went to the newest leader by rule, while another server took itself for the leader
 }
 
-type successes struct {
-	at        []time.Duration
-	latencies []time.Duration // of the requests from time zero on
-}
-
-// since counts the successes from a time on.
-func (s *successes) since(t time.Duration) int {
-	first, _ := slices.BinarySearch(s.at, t)
-	return len(s.at) - first
-}
-
 // client awaits each response.
-type client struct{ open *request }
+type client struct {
+	number int // from 1
+	site   *site
+	open   *request
+}
 
 type request struct {
 	id   uint64 // from 1
 	read bool
 	key  int
+	site *site // nil: its client is beside its server
 	sent time.Duration
 
 	at                  *host
@@ -57,29 +52,15 @@ type request struct {
 	preloads            bool // it is in no measure
 	succeeded, timedOut bool
 	term, index         uint64 // of its entry in Raft's log; a read may have only an index
-	mustSee             uint64 // see register.known
+	mustSee             knowledge
 
-	call *protocol.Call // at a node of the lab
+	call     *protocol.Call // at a node of the lab
+	response string         // of that node, without padding
 }
 
 func newClients(c *cluster) *clients {
-	return &clients{c: c, keys: c.rng.Fork("keys"), routes: c.rng.Fork("routes"), pauses: c.rng.Fork("clients")}
-}
-
-// preload writes the one key of a protocol of the lab. Raft's servers have no state, so they need no such write.
-func (l *clients) preload() {
-	c := l.c
-	for giveUp := c.Now() + c.patience(); c.Load.Preload && c.program != nil && c.err == nil; c.run(maxBackoff) {
-		r := &request{preloads: true}
-		l.send(r)
-		if c.until(giveUp-c.Now(), func() bool { return r.ended }); r.succeeded {
-			c.commits = true
-			return
-		}
-		if c.Now() >= giveUp {
-			c.fail(errors.New("preload: no write succeeded: test the protocol with lab.Test, or raise duration"))
-		}
-	}
+	return &clients{c: c, routes: c.rng.Fork("routes"), pauses: c.rng.Fork("clients"), ways: c.rng.Fork("ways"),
+		keys: keys{keySettings: c.Keys, rng: c.rng.Fork("keys"), idle: map[*site][]int{}}, sites: newSites(c.clientRegions)}
 }
 
 func (l *clients) start() {
@@ -89,8 +70,8 @@ func (l *clients) start() {
 		l.repeat("read", c.Load.Reads)
 		return
 	}
-	for range c.Load.Clients {
-		one := &client{}
+	for i := range c.Load.Clients {
+		one := &client{number: i + 1, site: l.siteOf(i)}
 		l.awaiting = append(l.awaiting, one)
 		l.think(one, 0)
 		l.watchTimeout(one)
@@ -99,7 +80,7 @@ func (l *clients) start() {
 
 // repeat sends requests after random pauses.
 func (l *clients) repeat(kind string, rate float64) {
-	c, rng := l.c, l.c.rng.Fork(kind)
+	c, rng, sites := l.c, l.c.rng.Fork(kind), l.c.rng.Fork("sites of "+kind)
 	var plan func()
 	plan = func() {
 		pause := c.Load.pause(rng, time.Second, 0).Seconds() / rate
@@ -107,7 +88,7 @@ func (l *clients) repeat(kind string, rate float64) {
 			return
 		}
 		c.After(time.Duration(pause*float64(time.Second)), kind, virtual.NoHost, func() {
-			l.send(&request{read: kind == "read"})
+			l.send(&request{read: kind == "read", site: l.drawSite(sites)})
 			plan()
 		})
 	}
@@ -119,7 +100,7 @@ func (l *clients) think(one *client, backoff time.Duration) {
 	const parts = 1 << 30
 	load := &l.c.Load
 	l.c.After(load.pause(l.pauses, load.ThinkTime, backoff), "request", virtual.NoHost, func() {
-		l.send(&request{by: one, read: l.pauses.Chance(uint64(load.Reads/(load.Reads+load.Writes)*parts), parts)})
+		l.send(&request{by: one, site: one.site, read: l.pauses.Chance(uint64(load.Reads/(load.Reads+load.Writes)*parts), parts)})
 	})
 }
 
@@ -150,7 +131,8 @@ func (l *clients) send(r *request) {
 	}
 	r.id, r.sent, r.measured = l.sent, c.Now(), c.began != forever
 	if r.measured {
-		l.measured, l.pending = l.measured+1, l.pending+1
+		l.pending++
+		l.eachOutcomes(r, func(o *outcomes) { o.measured++ })
 		if r.by == nil {
 			l.backlog.sample(c.Now(), l.open())
 		}
@@ -158,8 +140,8 @@ func (l *clients) send(r *request) {
 	if r.by != nil {
 		r.by.open = r
 	}
-	if c.Load.Keys > 1 {
-		r.key = l.keys.IntN(c.Load.Keys)
+	if c.keyed() && !r.preloads {
+		r.key = l.keys.draw(r.site)
 		c.Note("key", uint64(r.key))
 	}
 	if r.at = l.route(r); r.at == nil {
@@ -168,7 +150,7 @@ func (l *clients) send(r *request) {
 	}
 	r.epoch = r.at.epoch
 	r.at.open++
-	c.drawing.request(r, "begins")
+	c.drawing.begin(r)
 	l.carry(r, r.at.request(r))
 }
 
@@ -194,7 +176,7 @@ func (c *cluster) respond(r *request, ok bool) {
 	}
 	if l.count(r); ok {
 		backoff = 0
-		c.drawing.request(r, "succeeds")
+		l.keys.release(r)
 	}
 	if r.by != nil {
 		r.by.open = nil
@@ -211,15 +193,15 @@ func (l *clients) count(r *request) {
 	} else if r.measured && !r.succeeded {
 		l.refusals++
 	}
-	if !r.succeeded || r.preloads {
-		return
+	if r.succeeded && !r.preloads {
+		l.eachOutcomes(r, func(o *outcomes) { o.succeed(r, l.c.Now()) })
 	}
-	kind := &l.writes
-	if r.read {
-		kind = &l.reads
-	}
-	if kind.at = append(kind.at, l.c.Now()); r.measured {
-		kind.latencies = append(kind.latencies, l.c.Now()-r.sent)
+}
+
+// eachOutcomes visits the outcomes of all clients, and those of the request's site.
+func (l *clients) eachOutcomes(r *request, visit func(*outcomes)) {
+	if visit(&l.outcomes); r.site != nil {
+		visit(&r.site.outcomes)
 	}
 }
 

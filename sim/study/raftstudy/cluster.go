@@ -38,10 +38,10 @@ type cluster struct {
 	succession *succession     // nil until the leader has crashed
 	newcomers  []*server       // that have asked to join
 	verdict    verdict
-	history    *history       // of a protocol of the lab
-	group      *ownnode.Group // of such a protocol in the simulator
-	drawing    *drawing       // nil: the run is not drawn
-	sockets    *sockets       // nil: the hosts are simulated
+	histories  map[int]*history // of a protocol of the lab, by key
+	group      *ownnode.Group   // of such a protocol in the simulator
+	drawing    *drawing         // nil: the run is not drawn
+	sockets    *sockets         // nil: the hosts are simulated
 	progress   func(share float64)
 
 	commits                bool          // something has been committed

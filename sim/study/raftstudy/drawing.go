@@ -8,10 +8,12 @@ import (
 
 	"concord/sim/study"
 	"concord/sim/trace"
+	"concord/sim/trace/labtrace"
 	"concord/sim/virtual"
 )
 
-// A run may have millions of steps. A drawing has the last ones in full, and of the others an outline.
+// A run may have millions of steps. A drawing has the last ones in full, and the first ones of each request that the
+// violation names. Of the others it has an outline.
 const (
 	detailedSteps = 1000
 	maxOutline    = 5000 // events
@@ -22,8 +24,11 @@ type drawing struct {
 	c        *cluster
 	recorder trace.Recorder
 	lastStep uint64
-	coming   study.Events // those that have not begun yet, by their time
-	cut      []trace.Link
+	evidence
+	detailedUntil uint64       // a step
+	named         []int        // the positions of the events of the evidence's requests
+	coming        study.Events // those that have not begun yet, by their time
+	cut           []trace.Link
 }
 
 // Trace is that of study.Drawable. A first run finds the violation, and a second one records what leads to it.
@@ -35,7 +40,7 @@ func (s *setup) Trace(seed uint64) ([]trace.Event, error) {
 	if first.simulate(); first.result.Violation == nil {
 		return nil, cmp.Or(first.err, fmt.Errorf("the run of seed %d has no violation to draw", seed))
 	}
-	d := &drawing{c: c, lastStep: first.verdict.step, coming: slices.Clone(first.events())}
+	d := &drawing{c: c, lastStep: first.verdict.step, evidence: first.verdict.evidence, coming: slices.Clone(first.events())}
 	slices.SortStableFunc(d.coming, func(a, b study.Event) int { return cmp.Compare(a.At, b.At) })
 	for _, h := range c.hosts {
 		d.add(trace.Start, h)
@@ -56,7 +61,8 @@ func (d *drawing) shows(inOutline bool) bool {
 		begun = true
 	}
 	step := c.Timeline.Events()
-	shown := step <= d.lastStep && (step+detailedSteps > d.lastStep || inOutline && len(d.recorder.Events()) < maxOutline)
+	detailed := step+detailedSteps > d.lastStep || step < d.detailedUntil
+	shown := step <= d.lastStep && (detailed || inOutline && len(d.recorder.Events()) < maxOutline)
 	if begun || shown {
 		d.links()
 	}
@@ -116,15 +122,53 @@ func (d *drawing) drop(f frame, why string) {
 	}
 }
 
-func (d *drawing) request(r *request, what string) {
-	if d.shows(false) {
-		kind := map[bool]string{false: "write", true: "read"}[r.read]
-		d.recorder.Add(d.c.Now(), trace.Note, r.at.name, fmt.Sprintf("%s #%d of key %d %s", kind, r.id, r.key, what))
+func (d *drawing) begin(r *request) {
+	if d != nil && slices.Contains(d.requests, r.id) {
+		d.detailedUntil = d.c.Timeline.Events() + detailedSteps
+	}
+	d.request(r, "begins", "")
+}
+
+// serve separates what a request causes from the step before, unless the request has taken no time to get there.
+func (d *drawing) serve(r *request) {
+	if d != nil && d.c.Now() > r.sent && d.shows(false) {
+		d.recorder.Add(d.c.Now(), trace.Note, r.at.name, fmt.Sprintf("#%d is served", r.id))
 	}
 }
 
+// end is the arrival of the response at the client.
+func (d *drawing) end(r *request, ok bool) {
+	switch {
+	case d == nil:
+	case !ok:
+		d.request(r, "ends", " → refused")
+	case d.c.program == nil:
+		d.request(r, "ends", fmt.Sprint(" → index ", r.index))
+	default:
+		d.request(r, "ends", " → "+labtrace.Printable(r.response))
+	}
+}
+
+func (d *drawing) request(r *request, verb, outcome string) {
+	named := d != nil && slices.Contains(d.requests, r.id)
+	if !d.shows(false) && !named {
+		return
+	}
+	if named {
+		d.named = append(d.named, len(d.recorder.Events()))
+	}
+	who, what := fmt.Sprintf("#%d %s", r.id, verb), d.c.access(r).String()
+	if d.c.program == nil { // Raft's servers have no values
+		what = fmt.Sprint(map[bool]string{false: "write", true: "read"}[r.read], " key ", r.key)
+	}
+	if r.id == probe {
+		who = "the checker"
+	}
+	d.recorder.Add(d.c.Now(), trace.Note, r.at.name, who+": "+what+outcome)
+}
+
 // violation ends the drawing.
-func (d *drawing) violation(text string, servers []string) {
+func (d *drawing) violation(text string) {
 	if d == nil {
 		return
 	}
@@ -133,6 +177,6 @@ func (d *drawing) violation(text string, servers []string) {
 			d.state(h, true)
 		}
 	}
-	d.recorder.Append(d.c.Now(), trace.Event{Kind: trace.Violation, Nodes: servers, Detail: trace.Detail{Text: text}})
+	d.recorder.Append(d.c.Now(), trace.Event{Kind: trace.Violation, Nodes: d.servers, Events: d.named, Detail: trace.Detail{Text: text}})
 	d.c.drawing = nil
 }

@@ -2,6 +2,7 @@ package raftstudy
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"concord/raft"
@@ -15,10 +16,12 @@ type condition struct {
 	needs    string
 }
 
+const underLoad = ", which a failover has only with warm-up"
+
 // refuseIneffective reports the given settings that cannot change a run.
 func (s *setup) refuseIneffective(given func(string) bool) error {
 	var problems []error
-	for _, c := range append(s.ownConditions(), s.conditions()...) {
+	for _, c := range slices.Concat(s.ownConditions(), s.conditions(), s.keyConditions()) {
 		for name := range strings.FieldsSeq(c.settings) {
 			if given(name) && !c.met {
 				problems = append(problems, study.NoEffect{Setting: name, Needs: c.needs})
@@ -46,7 +49,6 @@ func (s *setup) conditions() []condition {
 		// A promise ends before the election timeout, for which stickiness already keeps a follower from voting.
 		promises = leased || killed || elections && (!s.has(raft.Stickiness) || !is(failover))
 	)
-	const underLoad = ", which a failover has only with warm-up"
 	const anElection = "an election, such as in scenario=failover or partition, or under loss"
 	const aPromise = "reads with read-mode=lease, crash=process, or an election with stickiness=off"
 	return []condition{
@@ -57,7 +59,7 @@ func (s *setup) conditions() []condition {
 		{"writes reads", !s.Load.byShare, "a run without rate and write-share"},
 		{"rate write-share", s.Load.byShare && (!is(failover) || s.WarmUp > 0), "requests" + underLoad},
 		{"rate", s.Load.Clients == 0 || !s.hasLoad(), "an open loop, that is, no clients"},
-		{"clients client-round-trip request-cost", s.hasLoad(), "writes or reads" + underLoad},
+		{"clients client-regions client-round-trip request-cost", s.hasLoad(), "writes or reads" + underLoad},
 		{"arrivals", s.hasLoad() && (s.Load.Clients == 0 || s.Load.ThinkTime > 0), "an open loop, or clients with a think-time"},
 		{"preload", reads && (s.program != nil || sizedResponses), "reads, and for Raft a kib-cost, or a bandwidth with a " +
 			"client-round-trip"},
@@ -65,12 +67,11 @@ func (s *setup) conditions() []condition {
 		{"batches", s.Costs.Any() || s.program != nil, "a cost, such as receive-cost"},
 		{"time-scale", s.InRealTime(), "-sockets"},
 		{"think-time client-timeout", s.hasLoad() && s.Load.Clients > 0, "clients"},
-		{"keys", s.Load.Writes > 0 && reads, "writes and reads" + underLoad},
 		{"route", s.hasLoad() && !s.leaderless && deposes, "requests, and a leader that may be deposed, as by a cut"},
 		{"write-bytes", s.Load.Writes > 0 || reads && s.Load.Preload || s.Join.LogEntries > 0 && s.Join.SnapshotBytes == 0,
 			"writes" + underLoad + ", or reads with preload=on"},
 		{"read-mode read-at", reads, "reads" + underLoad},
-		{"leader-region", s.RegionOf(0) != "", "a CSV file as latency"},
+		{"leader-region client-regions", s.RegionOf(0) != "", "a CSV file as latency"},
 		{"retransmit", s.loses(), "loss, as a setting or an event"},
 		{"cut heal", is(partition), "scenario=partition"},
 		{"log-entries snapshot-bytes last-contact-threshold max-trailing-logs server-stabilization-time", joins,
@@ -79,7 +80,8 @@ func (s *setup) conditions() []condition {
 		{"min-quorum", joins && s.crashes() && s.Autopilot.CleanupDeadServers,
 			"scenario=join with failures and cleanup-dead-servers=on"},
 		{"snapshot-timeout", s.Join.SnapshotBytes > 0, "scenario=join with snapshot-bytes"},
-		{"latency loss bandwidth heartbeat-interval", s.Servers > 1 || joins, "more than one server"},
+		{"latency", s.Servers > 1 || joins || s.clientRegions != nil, "more than one server"},
+		{"loss bandwidth heartbeat-interval", s.Servers > 1 || joins, "more than one server"},
 		{"election-spread prevote candidate-sync timer-reset", elections, anElection},
 		{"stickiness", elections && (!calmCrash || !s.has(raft.PreVote)),
 			"a candidate while others hear a leader, such as with scenario=partition cut=link prevote=off"},
@@ -95,6 +97,15 @@ func (s *setup) conditions() []condition {
 		{"commit-notice", catchUp || s.unreliable() || is(failover) || is(partition) || s.crashes(), "writes"},
 		{"fast-backtracking", differ || joins || entries && elections, "logs that differ, such as with logs=different"},
 		{"own-term-commit", differ || entries && elections, "an election with logs that differ, such as logs=different"},
+	}
+}
+
+func (s *setup) keyConditions() []condition {
+	return []condition{
+		{"keys zipf conflicts", s.Load.Writes > 0 && s.Load.Reads > 0 || s.program != nil, "writes and reads" + underLoad},
+		{"keys zipf", !s.Keys.byConflicts, "a run without conflicts"},
+		{"zipf", s.Keys.Keys > 1, "more than one key"},
+		{"conflicts", s.Keys.byConflicts, "to be given"}, // so that the report does not list its default
 	}
 }
 

@@ -19,7 +19,7 @@ func TestEachScenarioFollowsItsFormulas(t *testing.T) {
 		// The leader's link carries each write once to each follower that it reaches. An entry has about 10 bytes more.
 		thin     = " bandwidth=8Mbit write-bytes=1000 disk=none reads=0"
 		capacity = 1e6 / 1010
-		far      = "scenario=load latency=regions disk=none reads=0 writes=20 duration=1s leader-region="
+		far      = "scenario=load latency=regions disk=none reads=0 writes=20 duration=1s client-regions=leader leader-region="
 	)
 	type f = studytest.Formula
 	near := func(settings, measure string, want float64) f {

@@ -24,7 +24,6 @@ type loadSettings struct {
 	Reads      float64 `about:"linearizable reads a second; with clients, their share of the requests"`
 	ReadMode   string  `options:"lease,read-index,log" about:"how to read; without a lease, lease is read-index"`
 	ReadAt     string  `options:"leader,follower" about:"which server gets the reads"`
-	Keys       int     `about:"each request draws one of so many keys; a read is stale if it misses a write of its key"`
 	Preload    bool    `about:"each key has a value of write-bytes before the load starts, which reads return"`
 	Route      string  `options:"newest-leader,any-leader" about:"any-leader: requests also go to a deposed leader"`
 
@@ -32,7 +31,8 @@ type loadSettings struct {
 	WriteShare study.Percent `about:"percentage of the requests that are writes"`
 	Arrivals   string        `options:"uniform,poisson" about:"distribution of the pauses between requests, and of think-time"`
 
-	ClientRoundTrip time.Duration `about:"between a client and its server; none: clients are at it, and take no bandwidth"`
+	ClientRegions   string        `about:"sites of the clients in a matrix: all, a list such as east+west, or leader: beside their server"`
+	ClientRoundTrip time.Duration `about:"between a client and its server, on top of a matrix; none and no site: clients take no bandwidth"`
 
 	Clients       int           `about:"clients that await each response; none: requests come at their rates"`
 	ThinkTime     time.Duration `about:"mean time from a response until the server has that client's next request"`
@@ -56,20 +56,23 @@ func (l *loadSettings) pause(rng *prng.Rand, mean, backoff time.Duration) time.D
 	if l.Arrivals != poisson {
 		return rng.Duration(0, 2*mean+backoff)
 	}
-	const steps = 1 << 53
-	uniform := float64(rng.Uint64N(steps)+1) / steps
-	return time.Duration(-portable.Log(uniform)*float64(mean)) + rng.Duration(0, backoff)
+	return time.Duration(-portable.Log(uniform(rng))*float64(mean)) + rng.Duration(0, backoff)
 }
 
-func (l *loadSettings) validate(requestCost time.Duration) error {
+// uniform draws a number above 0, and up to 1.
+func uniform(rng *prng.Rand) float64 {
+	const steps = 1 << 53
+	return float64(rng.Uint64N(steps)+1) / steps
+}
+
+// validate takes the least time that a request needs.
+func (l *loadSettings) validate(least time.Duration) error {
 	switch {
 	case l.ReadMode == byLog && l.ReadAt == "follower":
 		return errors.New("only the leader appends to the log: use read-at=leader, or another read-mode")
-	case l.Keys < 1 || l.Keys > maxKeys:
-		return fmt.Errorf("keys must be 1 to %d", maxKeys)
 	case l.Clients > maxClients:
 		return fmt.Errorf("clients must be at most %d", maxClients)
-	case l.ThinkTime+l.ClientRoundTrip+requestCost < time.Microsecond || l.ClientTimeout < max(l.ThinkTime, time.Microsecond):
+	case l.ThinkTime+least < time.Microsecond || l.ClientTimeout < max(l.ThinkTime, time.Microsecond):
 		return errors.New("think-time must be at least 1us unless there is a client-round-trip or a request-cost, and at most " +
 			"client-timeout")
 	case l.ClientRoundTrip > study.MaxDuration:
@@ -88,7 +91,7 @@ func (s *setup) rates() (writes, reads float64) {
 		return l.Writes, l.Reads
 	}
 	share, write := l.Writes/(l.Writes+l.Reads), s.Disk.Max+2*s.Latency.Longest()
-	all := float64(l.Clients) / ((l.ThinkTime + l.ClientRoundTrip).Seconds() + float64(share*write.Seconds()))
+	all := float64(l.Clients) / ((l.ThinkTime + s.shortestRoundTrip()).Seconds() + float64(share*write.Seconds()))
 	all = min(all, float64(s.Servers)/s.RequestCost.Seconds())
 	return all * share, all * (1 - share)
 }

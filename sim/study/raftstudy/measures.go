@@ -83,28 +83,3 @@ func (c *cluster) steps(times []time.Duration, from, length time.Duration, count
 	}
 	return points
 }
-
-func (c *cluster) reportLatencies() {
-	l := c.clients
-	c.reportLatency("commit", c.Load.Writes, l.writes.latencies)
-	c.reportLatency("read", c.Load.Reads, l.reads.latencies)
-	c.reportLatency(study.RequestLatency, c.Load.Writes+c.Load.Reads, slices.Concat(l.writes.latencies, l.reads.latencies))
-	if l.measured > 0 {
-		c.result.Values["failed"] = 100 - 100*float64(len(l.writes.latencies)+len(l.reads.latencies))/float64(l.measured)
-	}
-}
-
-func (c *cluster) reportLatency(measure string, rate float64, times []time.Duration) {
-	if rate == 0 {
-		return
-	}
-	mean, p99 := study.Never, study.Never
-	if len(times) > 0 {
-		slices.Sort(times)
-		mean, p99 = 0, millis(times[(len(times)*99+99)/100-1])
-		for _, t := range times {
-			mean += millis(t) / float64(len(times))
-		}
-	}
-	c.result.Values[measure], c.result.Values[measure+"-p99"] = mean, p99
-}

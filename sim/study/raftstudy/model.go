@@ -35,6 +35,7 @@ func (s *setup) Assumptions() []string {
 		"The seed chooses the first leader, so the first table mixes regions. leader-region fixes one.")
 	add(s.hasLoad() && !s.remoteClients(), "Clients are at their server.")
 	add(s.hasLoad() && s.remoteClients(), "Requests and responses are never lost, and take only their server's bandwidth.")
+	add(s.keyed() && s.Keys.byConflicts, "A request that is not for the hot key has a key that no other open request and no other site uses.")
 	add(s.hasLoad() && s.Load.Clients == 0,
 		"Clients send at their rate, however many requests wait, and do not retry.",
 		"A request that has no response after twice the duration has failed, and is in no latency.")
@@ -52,5 +53,5 @@ func (s *setup) Assumptions() []string {
 	add(s.program == nil && s.Events.Has(study.Crash, study.Kill),
 		"A server that restarts has what it had synced or applied, and takes no time to load it.")
 	add(s.crashes() && s.joiners() > 0, "Autopilot knows of failed servers at once.")
-	return slices.Concat(all, s.ownAssumptions(), s.socketAssumptions())
+	return slices.Concat(all, s.siteAssumptions(), s.ownAssumptions(), s.socketAssumptions())
 }

@@ -32,6 +32,10 @@ func (s *setup) chooseProtocol() error {
 	case !s.hasLoad():
 		return fmt.Errorf("%s is measured by its responses, so it needs writes or reads, and in a failover warm-up=1s",
 			s.Protocol)
+	case s.Load.Preload && s.keyed() && s.Keys.byConflicts:
+		return errors.New("with conflicts, the keys are not known before the run: leave out preload, or use keys")
+	case float64(s.preloaded()*s.Servers)*float64(s.Load.WriteBytes) > maxOwnBytes:
+		return errors.New("the nodes would store more than 200 MB: lower keys or write-bytes, or leave out preload")
 	case !s.sizeIsOpen() && writes*(s.WarmUp+s.Duration).Seconds()*float64(s.Servers*s.Load.WriteBytes) > maxOwnBytes:
 		return errStoresTooMuch
 	}
@@ -90,7 +94,7 @@ func (s *setup) ownConditions() []condition {
 		return nil
 	}
 	const timeouts = "election-timeout election-spread heartbeat-interval"
-	ofRaft := []string{"quorums", "read-mode", "keys", "logs", "timers"}
+	ofRaft := []string{"quorums", "read-mode", "logs", "timers"}
 	owners := []reflect.Type{reflect.TypeFor[raft.Config](), reflect.TypeFor[autopilot.Config](), reflect.TypeFor[joinSettings]()}
 	for _, one := range Subject.Settings() {
 		if slices.Contains(owners, one.Owner) && !slices.Contains(strings.Fields(timeouts), one.Name) {
@@ -100,6 +104,8 @@ func (s *setup) ownConditions() []condition {
 	return []condition{
 		{strings.Join(ofRaft, " "), false, "protocol=raft"},
 		{"preset " + timeouts, s.TakesTimeouts(), "protocol=raft, or one that has WithTimeouts, or protocol.Timeouts in its Config"},
+		{"keys zipf conflicts", s.Own().Keys, "a protocol that takes keys: raft, multi-paxos, epaxos, or your own with Keys: true " +
+			"in its labstudy.Protocol"},
 		{"leader-region read-at route", !s.leaderless, "a protocol whose nodes have the method Leads"},
 		{"read-at route", !s.specialists, "a protocol whose nodes have no method Role"},
 	}
@@ -109,21 +115,28 @@ func (s *setup) ownAssumptions() []string {
 	if s.program == nil {
 		return nil
 	}
-	all := []string{"A protocol of the lab has one key, and none of Raft's rules. It does its own batching and encoding.",
+	all := []string{"A protocol of the lab has none of Raft's rules. It does its own batching and encoding.",
 		"Each sync of one of its files takes the disk's time, and blocks the node unless it runs in the background."}
+	if !s.Own().Keys {
+		all = append(all, s.Protocol+" has one key.")
+	}
 	if !s.TakesTimeouts() {
 		all = append(all, s.Protocol+" has its own timeouts.")
 	}
 	if s.crashes() {
 		all = append(all, "Only Raft has the measures no-leader, elected and first-commit. Compare protocols by outage.")
 	}
+	node := "a random node"
+	if s.clientRegions != nil {
+		node = "the nearest node"
+	}
 	if s.specialists {
-		all = append(all, "Each request of "+s.Protocol+" goes to a random node whose role takes it.")
+		all = append(all, "Each request of "+s.Protocol+" goes to "+node+" whose role takes it.")
 	}
 	if s.leaderless && s.specialists && s.hasFaults() {
 		all = append(all, s.Protocol+" names no leader, so an event's leader is a.")
 	} else if s.leaderless && !s.specialists {
-		all = append(all, s.Protocol+" names no leader. Requests go to any running node, and an event's leader is a.")
+		all = append(all, s.Protocol+" names no leader. Requests go to "+node+" that runs, and an event's leader is a.")
 	}
 	return all
 }

@@ -10,7 +10,6 @@ import (
 	"concord/protocol"
 	"concord/sim/study"
 	"concord/sim/study/raftstudy"
-	"concord/sim/trace"
 )
 
 // lone is a register that replicates nothing. Its flaw is the name of its protocol.
@@ -74,9 +73,7 @@ func runLone(t *testing.T, flaw, settings, events string) study.Result {
 	result, err := s.Run(1)
 	require.NoError(t, err)
 	if result.Violation != nil {
-		drawn, err := s.(study.Drawable).Trace(1)
-		require.NoError(t, err)
-		require.Equal(t, trace.Violation, drawn[len(drawn)-1].Kind)
+		requireOnThePage(t, s, result.Violation.Detail)
 	}
 	return result
 }
@@ -100,15 +97,15 @@ func TestOwnProtocolGetsAVerdict(t *testing.T) {
 		{"sound", "disk=8ms", crashes, ""},
 		{"background", "disk=8ms clients=1", crashes, ""},
 		{"hasty", "disk=8ms", kills, ""},
-		{"hasty", "disk=8ms", crashes, "had replaced it"},
-		{"hasty", "disk=8ms", "0s crash a for 200ms every 250ms", "had replaced it"},
+		{"hasty", "disk=8ms", crashes, "Its value was gone"},
+		{"hasty", "disk=8ms", "0s crash a for 200ms every 250ms", "Its value was gone"},
 		{"hasty", "disk=none", crashes, ""},
 		{"unsynced", "", kills, ""},
-		{"unsynced", "", crashes, `a read returned "", although`},
-		{"sound", "servers=2", "none", "had replaced it"},
-		{"refuses", "", "none", "whose write was refused"},
-		{"truncates", "", "none", "which no client has written"},
-		{"mumbles", "", "none", `the response to a write is "fine"`},
+		{"unsynced", "", crashes, "came after the initial value"},
+		{"sound", "servers=2", "none", "Its value was gone"},
+		{"refuses", "", "none", "was refused"},
+		{"truncates", "", "none", "Nobody wrote"},
+		{"mumbles", "", "none", `is "fine", and not "ok"`},
 	} {
 		result := runLone(t, c.flaw, c.settings, c.events)
 		require.Equal(t, "linearizability", result.Checked, c)

@@ -74,10 +74,11 @@ func (s *server) answer(rd *raft.Ready) {
 // finishReads ends the reads whose index is applied. Indexes only rise.
 func (s *server) finishReads() {
 	for ; len(s.applying) > 0 && s.applying[0].index <= s.applied.Index; s.applying = s.applying[1:] {
-		r, index := s.applying[0], s.applied.Index
+		r := s.applying[0]
+		r.index = s.applied.Index
 		s.reply(r, true, s.c.valueBytes(r), func() {
 			s.c.Note("read done")
-			s.checkRead(r, index)
+			s.checkRead(r)
 		})
 	}
 }

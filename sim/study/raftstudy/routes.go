@@ -12,28 +12,32 @@ import (
 // route returns the server for a request, or nil.
 func (l *clients) route(r *request) *host {
 	c := l.c
-	if c.specialists {
-		return l.anyOf(func(h *host) bool { return h.serves(r) })
+	if c.specialists || c.leaderless {
+		return l.anyOf(c.nearest(r, c.running(func(h *host) bool { return !c.specialists || h.serves(r) })))
 	}
 	to := c.leader()
-	if c.leaderless || c.Load.Route != toNewest {
-		to = cmp.Or(l.anyOf(func(h *host) bool { return c.leaderless || h.role().leads }), to)
+	if c.Load.Route != toNewest { // also from a site, so that a deposed leader gets requests wherever it is
+		to = l.anyOf(c.running(func(h *host) bool { return h.role().leads }))
 	} else if r.read && c.Load.ReadAt != "follower" && !l.sparedDeposed {
 		l.sparedDeposed = slices.ContainsFunc(c.hosts, func(h *host) bool { return h != to && !h.down && h.role().leads })
 	}
 	if to == nil || !r.read || c.Load.ReadAt != "follower" {
 		return to
 	}
-	followers := slices.DeleteFunc(c.others(to), func(h *host) bool { return h.down })
+	followers := c.nearest(r, slices.DeleteFunc(c.others(to), func(h *host) bool { return h.down }))
 	if len(followers) == 0 {
 		return nil
 	}
 	return followers[r.id%uint64(len(followers))]
 }
 
-// anyOf draws a running host that passes a test, or returns nil.
-func (l *clients) anyOf(ok func(*host) bool) *host {
-	able := slices.DeleteFunc(slices.Clone(l.c.hosts), func(h *host) bool { return h.down || !ok(h) })
+// running returns the running hosts that pass a test.
+func (c *cluster) running(ok func(*host) bool) []*host {
+	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h.down || !ok(h) })
+}
+
+// anyOf draws one of some hosts, or returns nil.
+func (l *clients) anyOf(able []*host) *host {
 	if len(able) == 0 {
 		return nil
 	}

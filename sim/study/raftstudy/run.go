@@ -52,6 +52,7 @@ func (c *cluster) simulate() {
 	}
 	c.warnIfIdle(events)
 	c.warnIfNobodyWasDeposed()
+	c.warnIfKeysAreIgnored()
 	c.qualifyVerdict()
 	c.reportSimplifications()
 }
@@ -179,7 +180,7 @@ func (c *cluster) serve() {
 		c.sockets.warnIfUnfaithful()
 	}
 	c.until(c.Duration, func() bool { return c.clients.pending == 0 }) // the last requests get their time
-	c.reportLatencies()
+	c.reportOutcomes()
 	c.reportSteadiness()
 }
 

@@ -31,12 +31,15 @@ type setup struct {
 	Autopilot   autopilot.Config
 	Failover    failoverSettings
 	Load        loadSettings
+	Keys        keySettings
 	Join        joinSettings
 	Partition   partitionSettings
 
 	preset  raft.Config
 	single  setting.List // the settings for single servers
 	mayLead []int        // the indexes of the servers that may be the first leader
+
+	clientRegions []int // the rows of the matrix to which the clients are assigned in turn; nil: clients have no sites
 
 	program     func(*host) program // nil: Raft
 	leaderless  bool                // the program cannot tell whether it leads
@@ -53,7 +56,6 @@ const (
 	maxBytes      = 1e11
 	maxWriteBytes = 8 << 20
 	maxClients    = 10_000
-	maxKeys       = 1_000_000
 	maxCost       = 10 * time.Second
 )
 
@@ -61,6 +63,7 @@ const (
 func (s *setup) Resolve(given func(string) bool) error {
 	s.deriveTimeouts(given)
 	s.Load.deriveRates(given)
+	s.Keys.derive(given)
 	if s.Raft.MaxClockDriftPercent == 0 {
 		s.Raft.MaxClockDriftPercent = raft.None
 	}
@@ -78,7 +81,7 @@ func (s *setup) Resolve(given func(string) bool) error {
 	}
 	s.Raft.Quorums = s.QuorumSizes
 	s.deriveTimeScale(given)
-	err := errors.Join(s.validate(), s.placeLeader())
+	err := errors.Join(s.placeClients(), s.validate(), s.placeLeader())
 	if err == nil {
 		err = s.chooseProtocol()
 	}
@@ -172,7 +175,8 @@ func (s *setup) validate() error {
 	case max(s.QuorumSizes.Election, s.QuorumSizes.Commit) > s.Servers:
 		return fmt.Errorf("quorums=%v needs more than %d servers", s.QuorumSizes, s.Servers)
 	}
-	if err := errors.Join(s.Load.validate(s.RequestCost), s.validateEvents(), s.validateSockets()); err != nil {
+	err := errors.Join(s.Load.validate(s.shortestRoundTrip()+s.RequestCost), s.Keys.validate(), s.validateEvents(), s.validateSockets())
+	if err != nil {
 		return err
 	}
 	cfg := s.Raft.WithDefaults()

@@ -22,13 +22,29 @@ type verdict struct {
 	applied   uint64                // by any server
 	leases    map[*server]lease     // the last by which each has read
 	step      uint64                // of the timeline, at the violation
+	evidence  evidence
+}
+
+// evidence is what the drawing of a violation must show.
+type evidence struct {
+	servers  []string
+	requests []uint64
+}
+
+// knowledge is the index of the newest write that a response has acknowledged or shown, and the request of that response.
+type knowledge struct{ index, request uint64 }
+
+func (k *knowledge) learn(index uint64, from *request) {
+	if index > k.index {
+		*k = knowledge{index, from.id}
+	}
 }
 
 // register has the indexes of the committed writes of a key.
 type register struct {
 	writes []uint64
-	known  uint64 // the newest that a response has acknowledged or shown, so that all later reads must see it
-	stored bool   // a write has given the key a value
+	known  knowledge // all later reads must see it
+	stored bool      // a write has given the key a value
 }
 
 type lease struct {
@@ -68,10 +84,11 @@ func (s *setup) checksReads() bool {
 }
 
 // violate keeps the first violation. The run goes on, so that an unsafe variant has its figures too.
-func (c *cluster) violate(property, detail string, servers ...string) {
+func (c *cluster) violate(property, detail string, shown evidence) {
 	if c.result.Violation == nil {
 		c.result.Violation, c.verdict.step = &study.Violation{Property: property, Detail: detail}, c.Timeline.Events()
-		c.drawing.violation(property+": "+detail, servers)
+		c.verdict.evidence = shown
+		c.drawing.violation(property + ": " + detail)
 	}
 }
 
@@ -90,7 +107,7 @@ func (s *server) checkState(rd *raft.Ready) {
 	}
 	state := trace.Status{Role: s.view.Role.String(), Term: s.view.Term, Log: s.runs(), Commit: s.applied.Index}
 	if broken := v.figure3.State(safety.Source{Server: s.name}, &state); broken != nil {
-		s.c.violate(broken.Property.Name, broken.Detail, broken.Servers...)
+		s.c.violate(broken.Property.Name, broken.Detail, evidence{servers: broken.Servers})
 	}
 	for _, e := range rd.Committed {
 		if e.Index <= v.applied {
@@ -115,27 +132,36 @@ func (s *storage) runs() (runs []trace.Run) {
 	return runs
 }
 
-// checkRead sees the response to a read, which the server took from its state at an index.
-func (s *server) checkRead(r *request, index uint64) {
-	if index < r.mustSee {
-		s.c.violate(staleRead, fmt.Sprintf("%s reads key %d at index %d, but a client knew of its write in entry %d "+
-			"before the read began.", s.name, r.key, index, r.mustSee), s.name)
+// checkRead sees the response to a read, which the server took from its state at the read's index.
+func (s *server) checkRead(r *request) {
+	if known := r.mustSee; r.index < known.index && s.c.result.Violation == nil {
+		reader := fmt.Sprintf("#%d", r.id)
+		if r.id == probe {
+			reader = "the checker"
+			s.c.drawing.end(r, true)
+		}
+		s.c.violate(staleRead, fmt.Sprintf("%s reads key %d at index %d for %s, but the response to #%d had shown the write in "+
+			"entry %d before the read began.", s.name, r.key, r.index, reader, known.request, known.index),
+			evidence{[]string{s.name}, []uint64{known.request, r.id}})
 	}
 	key := s.c.verdict.register(r.key)
-	if seen, _ := slices.BinarySearch(key.writes, index+1); seen > 0 {
-		key.known = max(key.known, key.writes[seen-1])
+	if seen, _ := slices.BinarySearch(key.writes, r.index+1); seen > 0 && r.id != probe {
+		key.known.learn(key.writes[seen-1], r)
 	}
 }
+
+// probe is the ID of the reads of checkWrite.
+const probe = 0
 
 // checkWrite sees an acknowledged write, and at once reads its key at each other leader. So the verdict on a lease
 // depends neither on the clients' route nor on their luck. These reads send nothing, and are in no measure.
 func (s *server) checkWrite(w *request) {
 	c, key := s.c, s.c.verdict.register(w.key)
-	key.known = max(key.known, w.index)
+	key.known.learn(w.index, w)
 	for _, other := range c.servers {
 		if other != s && !other.down && other.role().leads {
 			if index, ok := other.localRead(w.key); ok && index <= other.applied.Index {
-				other.checkRead(&request{key: w.key, mustSee: key.known}, other.applied.Index)
+				other.checkRead(&request{id: probe, read: true, key: w.key, at: other.host, index: other.applied.Index, mustSee: key.known})
 			}
 		} else if l := c.verdict.leases[other]; other != s && l.term < w.term && c.Now() < l.until {
 			delete(c.verdict.leases, other)

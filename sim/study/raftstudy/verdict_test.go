@@ -2,6 +2,8 @@ package raftstudy
 
 import (
 	"bytes"
+	"fmt"
+	"regexp"
 	"testing"
 	"time"
 
@@ -36,6 +38,14 @@ func TestAStaleReadIsFoundAndDrawn(t *testing.T) {
 		events, err := s.Trace(1)
 		require.NoError(t, err)
 		require.Contains(t, events[len(events)-1].Text, result.Violation.Detail)
+		var causes string
+		for _, at := range events[len(events)-1].Events {
+			causes += events[at].Text + "\n"
+		}
+		said := regexp.MustCompile(`reads key (\d+) at index (\d+) for (.*), but the response to (#\d+) .* entry (\d+)`).
+			FindStringSubmatch(result.Violation.Detail)
+		require.Contains(t, causes, fmt.Sprintf("%s ends: write key %s → index %s\n", said[4], said[1], said[5]))
+		require.Regexp(t, fmt.Sprintf("%s( ends)?: read key %s → index %s\n", said[3], said[1], said[2]), causes)
 		var file bytes.Buffer
 		require.NoError(t, trace.Write(&file, events))
 		require.Contains(t, file.String(), `"cut":[["a","b"]`)
@@ -50,8 +60,8 @@ func TestAClientsOwnStaleReadIsFound(t *testing.T) {
 	c.simulate()
 	require.Nil(t, c.result.Violation)
 	old := c.servers[c.roles.Leader]
-	old.request(&request{read: true})()
-	old.answer(&raft.Ready{Reads: []raft.ReadState{{Index: old.applied.Index}}})
+	old.request(&request{id: 1, read: true})()
+	old.answer(&raft.Ready{Reads: []raft.ReadState{{ID: 1, Index: old.applied.Index}}})
 	require.Equal(t, staleRead, c.result.Violation.Property)
 }
 

@@ -40,6 +40,13 @@ func (c *cluster) warnIfNobodyWasDeposed() {
 	}
 }
 
+// warnIfKeysAreIgnored is for a study in which other protocols get keys.
+func (c *cluster) warnIfKeysAreIgnored() {
+	if c.Keys.several() && !c.keyed() {
+		c.result.Warn("%s takes no keys, so all its requests were for one key.", c.Protocol)
+	}
+}
+
 // warnIfUnended is for a last gap that would pass for the time of a recovery. One of the whole duration does not.
 func (c *cluster) warnIfUnended(outage string, last, longestBefore time.Duration) {
 	if last > max(longestBefore, c.Raft.ElectionTimeout) && last < c.Duration {

@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -62,7 +61,23 @@ type mark struct {
 	curve int // the first one that it is about, or -1 for all
 }
 
+// chart has the notes of whole runs, also below a plot by site.
 func (r report) chart(plot study.Plot) *chart {
+	c := r.viewFor(plot).figure(plot)
+	q, cells := r.settled(plot.Quantity), r.Select(plot.Where.Without(study.Site))
+	if q.PercentOf.Has(study.Site) {
+		q.PercentOf = nil
+	}
+	if !plot.NamesSite() && (plot.Measure == study.Requests || r.Across(plot) == study.Requests) {
+		c.footnotes = append(r.peakNotes(cells), c.footnotes...)
+	}
+	c.footnotes = append(c.footnotes, r.footnotes(cells)...)
+	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells, q, r.Across(plot)), slices.ContainsFunc(cells, isUnsafe)
+	return c
+}
+
+// figure is a chart without the notes on its runs.
+func (r report) figure(plot study.Plot) *chart {
 	kind, along := r.Shape(plot)
 	m, _ := r.Of.Measure(plot.Measure)
 	q, cells := r.settled(plot.Quantity), r.Select(plot.Where)
@@ -70,6 +85,8 @@ func (r report) chart(plot study.Plot) *chart {
 	title := m.Name + " (" + m.About + ")"
 	if m.Name == study.RequestLatency && r.Across(plot) == study.Requests {
 		title = "Latency against throughput"
+	} else if kind == "cdf" && m.Sampled {
+		title = strings.Replace(title, "(mean ", "(", 1)
 	}
 	c := &chart{kind: kind, title: cmp.Or(plot.Title, r.Title, title),
 		method: strings.Trim(r.label(fixed)+"; "+r.method()+"; "+r.tooFew(q), "; "),
@@ -85,11 +102,8 @@ func (r report) chart(plot study.Plot) *chart {
 	place := map[string]float64{}
 	switch kind {
 	case "cdf":
-		c.x.label, c.y.label = strings.TrimSuffix(r.name(m.Name)+" ("+m.Unit+")", " ()"), "runs up to that value (%)"
-		grid := grid(cells, plot, c.x.log)
-		for _, cell := range cells {
-			c.curves = append(c.curves, cumulative(name(cell), cell.Values(m.Name), grid))
-		}
+		c.x.label = strings.TrimSuffix(r.name(m.Name)+" ("+m.Unit+")", " ()")
+		r.distribute(c, plot, name)
 	case "series":
 		c.x.label, c.y.label = "seconds", m.Name+" ("+r.describe(q)+")"
 		for _, cell := range cells {
@@ -100,11 +114,6 @@ func (r report) chart(plot study.Plot) *chart {
 		place = c.layOut(along, cells)
 		r.addPoints(c, plot, name, func(cell *study.Cell) float64 { return place[cell.Label.Get(along.Name)] })
 	}
-	if m.Name == study.Requests || r.Across(plot) == study.Requests {
-		c.footnotes = append(r.peakNotes(cells), c.footnotes...)
-	}
-	c.footnotes = append(c.footnotes, r.footnotes(cells)...)
-	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells, q, r.Across(plot)), slices.ContainsFunc(cells, isUnsafe)
 	for i, cell := range cells {
 		if isUnsafe(cell) && (kind == "cdf" || kind == "series") {
 			c.curves[i].note += " " + unsafeMark
@@ -118,7 +127,11 @@ func (r report) chart(plot study.Plot) *chart {
 func (r report) addMarks(c *chart, plot study.Plot, name func(*study.Cell) string, place map[string]float64) {
 	_, along := r.Shape(plot)
 	q, cells := r.settled(plot.Quantity), r.Select(plot.Where)
+	m, _ := r.Of.Measure(plot.Measure)
 	for _, f := range r.Published {
+		if f.NamesSite() != plot.NamesSite() || c.kind == "cdf" && m.Sampled {
+			continue
+		}
 		if r.Across(plot) != "" {
 			r.markAcross(c, plot, f, name)
 			continue
@@ -241,57 +254,14 @@ func (c *chart) mark(f study.Published, q study.Quantity, x float64, curves []st
 	first := slices.IndexFunc(c.curves, func(s *curve) bool { return s.name == curves[0] })
 	if len(curves) == len(c.curves) {
 		first = -1
+	} else if shift, _ := c.bar(first); c.kind == "bars" && len(curves) == 1 {
+		x += shift
 	}
 	if rank, ranked := stats.Rank(f.Statistic); c.kind == "cdf" && ranked {
 		c.marks = append(c.marks, mark{f.Value, 100 * rank, first})
 	} else if c.kind != "cdf" && quantity(f).Statistic == q.Statistic {
 		c.marks = append(c.marks, mark{x, f.Value, first})
 	}
-}
-
-// grid returns the values at which a cdf is drawn. Their number bounds the size of the file.
-func grid(cells []*study.Cell, plot study.Plot, log bool) (xs []float64) {
-	const steps = 120
-	least, most := math.Inf(1), 0.0
-	for _, c := range cells {
-		for _, v := range c.Values(plot.Measure) {
-			if v > 0 && v != study.Never {
-				least, most = min(least, v), max(most, v)
-			}
-		}
-	}
-	most = cmp.Or(plot.UpTo, most, 1)
-	least = min(least, most) * 0.9
-	for i := 0.0; i < steps; i++ {
-		if log {
-			xs = append(xs, least*math.Pow(most/least, i/steps))
-		} else {
-			xs = append(xs, most*i/steps)
-		}
-	}
-	return append(xs, most)
-}
-
-func cumulative(name string, values, grid []float64) *curve {
-	all := stats.Of("max", values)
-	upTo := func(i int) (n int) {
-		for _, v := range values {
-			if v <= grid[i] {
-				n++
-			}
-		}
-		return n
-	}
-	c := &curve{name: name}
-	if all.Censored > 0 {
-		c.note = fmt.Sprintf(" (%d of %d censored)", all.Censored, all.Runs)
-	}
-	for i, x := range grid {
-		if all.Runs > 0 && (i == 0 || i == len(grid)-1 || upTo(i-1) != upTo(i+1)) {
-			c.points = append(c.points, point{x: x, Estimate: stats.Share(upTo(i), all.Runs)})
-		}
-	}
-	return c
 }
 
 func overTime(name string, cell *study.Cell, q study.Quantity) *curve {

@@ -138,8 +138,8 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 		points := slices.DeleteFunc(slices.Clone(curve.points), func(p point) bool { return math.IsNaN(p.Value) })
 		switch c.kind {
 		case "bars":
-			thickness := 0.8 / float64(len(c.curves))
-			f.bars(curvePen(i), curve.points, thickness*(float64(i)+0.5)-0.4, thickness, c.marks)
+			shift, thickness := c.bar(i)
+			f.bars(curvePen(i), curve.points, shift, thickness, c.marks)
 		case "lines":
 			f.line(c.pen(i), points)
 			f.dots(c.pen(i), points, i)
@@ -162,6 +162,12 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 			f.DrawGlyphNoClip(glyph, f.at(m.x, m.y))
 		}
 	}
+}
+
+// bar returns where the bars of a curve lie within their groups.
+func (c *chart) bar(curve int) (shift, thickness float64) {
+	thickness = 0.8 / float64(len(c.curves))
+	return thickness*(float64(curve)+0.5) - 0.4, thickness
 }
 
 // line joins the points, with a gap where censored runs or overload hide the value.

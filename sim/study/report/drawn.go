@@ -29,34 +29,26 @@ func (r report) drawn() (all []study.Dimension) {
 func (r report) byDrawn() (tables []section) {
 	for _, d := range r.drawn() {
 		slices.Sort(d.Values)
-		split := *r.Plan
-		split.Dimensions, split.Cells = slices.Concat(r.Dimensions, []study.Dimension{d}), nil
-		var rows []*study.Cell
-		for _, c := range r.Cells {
-			for _, value := range d.Values {
-				part, runs := only(c, study.Pair{Name: d.Name, Value: value})
-				if split.Cells = append(split.Cells, part); runs > 0 {
-					rows = append(rows, part)
-				}
+		split := r.Split(d, func(run *study.Result, value string) *study.Result {
+			if run.Drawn.Get(d.Name) != value {
+				return nil
 			}
-		}
-		if len(rows) > len(r.Cells) {
-			more := report{Plan: &split, capacity: r.capacity}.tables(rows)
-			more[0].Heading = "The same runs by " + d.Name
-			tables = append(tables, more...)
+			return run
+		})
+		if len(withRuns(split.Cells)) > len(r.Cells) {
+			tables = append(tables, report{Plan: split, capacity: r.capacity}.splitTables("The same runs by "+d.Name)...)
 		}
 	}
 	return tables
 }
 
-// only returns the part of a cell whose seeds chose a value, and its number of runs.
-func only(c *study.Cell, drawn study.Pair) (_ *study.Cell, runs int) {
-	part := &study.Cell{Label: c.Label.With(drawn), Setup: c.Setup, Runs: make([]*study.Result, len(c.Runs))}
-	for i, run := range c.Runs {
-		if run != nil && run.Drawn.Get(drawn.Name) == drawn.Value {
-			part.Runs[i] = run
-			runs++
-		}
-	}
-	return part, runs
+// splitTables are the tables of a plan that study.Plan.Split has returned.
+func (r report) splitTables(heading string) []section {
+	tables := r.tables(withRuns(r.Cells))
+	tables[0].Heading = heading
+	return tables
+}
+
+func withRuns(cells []*study.Cell) []*study.Cell {
+	return slices.DeleteFunc(slices.Clone(cells), func(c *study.Cell) bool { return count(ended, c) == 0 })
 }

@@ -23,9 +23,7 @@ const StudySuffix = ".study.yaml"
 // Files returns the results of the runs that have ended. The first file has the tables, the second the runs, and the last
 // is the page. repeat is the command that runs the study again.
 func Files(name string, p *study.Plan, repeat string) []File {
-	r := report{Plan: p, repeat: repeat}
-	r.capacity = r.aboutCapacity()
-	r.peaks = r.findPeaks()
+	r := newReport(p, repeat)
 	files := []File{{name + ".txt", r.text()}, {name + "-runs.csv", r.runs()}}
 	if slices.ContainsFunc(r.measured(), func(m study.Measure) bool { return m.OverTime }) {
 		files = append(files, File{name + "-series.csv", r.series()})
@@ -33,9 +31,12 @@ func Files(name string, p *study.Plan, repeat string) []File {
 	if r.capacity && r.has(study.Requests) {
 		files = append(files, File{name + "-hosts.csv", r.hosts()})
 	}
+	if severalSites(p) {
+		files = append(files, File{name + "-sites.csv", r.sites.runs()})
+	}
 	var plots []File
-	for _, plot := range r.plots() {
-		if r.has(plot.Measure) {
+	for _, plot := range r.withSites(r.plots()) {
+		if r.viewFor(plot).has(plot.Measure) {
 			plots = append(plots, File{cmp.Or(plot.Name, plot.Measure) + ".svg", r.chart(plot).svg()})
 		}
 	}
@@ -44,15 +45,19 @@ func Files(name string, p *study.Plan, repeat string) []File {
 
 // Names returns the names that Files may give, before the runs have shown what they measure.
 func Names(name string, p *study.Plan) []string {
-	names := []string{name + ".txt", name + "-runs.csv", name + "-series.csv", name + "-hosts.csv", name + ".html"}
+	var plots []string
 	if p.Plots == nil && p.Loads().Values != nil {
-		names = append(names, latencyAgainstThroughput.Name+".svg")
+		plots = append(plots, latencyAgainstThroughput.Name)
 	}
 	for _, plot := range p.Plots {
-		names = append(names, cmp.Or(plot.Name, plot.Measure)+".svg")
+		plots = append(plots, cmp.Or(plot.Name, plot.Measure))
 	}
 	for i := 0; p.Plots == nil && i < len(p.Of.Measures); i++ {
-		names = append(names, p.Of.Measures[i].Name+".svg")
+		plots = append(plots, p.Of.Measures[i].Name)
+	}
+	names := []string{name + ".txt", name + "-runs.csv", name + "-series.csv", name + "-hosts.csv", name + "-sites.csv", name + ".html"}
+	for _, plot := range plots {
+		names = append(names, plot+".svg", siteName(plot)+".svg")
 	}
 	return names
 }
@@ -62,6 +67,14 @@ type report struct {
 	repeat   string // the command
 	capacity bool   // see aboutCapacity
 	peaks    []peak
+	sites    *report // see bySite
+}
+
+func newReport(p *study.Plan, repeat string) report {
+	r := report{Plan: p, repeat: repeat}
+	r.capacity = r.aboutCapacity()
+	r.peaks, r.sites = r.findPeaks(), new(r.bySite())
+	return r
 }
 
 // latencyAgainstThroughput is among the default plots of a study that raises the load of hosts with costs.

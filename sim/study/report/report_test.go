@@ -30,14 +30,14 @@ func results(t *testing.T, file string) (table, runs string) {
 	p, err := plan(file)
 	require.NoError(t, err)
 	require.NoError(t, p.Run(context.Background(), 1, func(int) {}))
-	r := report{Plan: p}
+	r := newReport(p, "")
 	return r.text(), r.runs()
 }
 
 const far = `subject: raft
 seeds: 12
 table: [{measure: commit}]
-settings: {scenario: load, servers: 3, latency: m.csv, disk: none, reads: 0, writes: 20, duration: 1s`
+settings: {scenario: load, servers: 3, latency: m.csv, client-regions: leader, disk: none, reads: 0, writes: 20, duration: 1s`
 
 func TestInputsAndAssumptionsStandAboveTheTable(t *testing.T) {
 	t.Parallel()
@@ -60,7 +60,7 @@ func TestTheLeadersRegionIsShownAndCanBeChosen(t *testing.T) {
 	t.Parallel()
 	table, runs := results(t, far+"}")
 	assert.Regexp(t, `by leader-region:\n.*\n.*\na +20\nb +20\nc +40\n`, table)
-	assert.Regexp(t, `,leader-region,censored,hash,verdict\n(?s:.*)\n\d+,40,.*,c,,`, runs)
+	assert.Regexp(t, `,leader-region,censored,hash,commit-p50 .ms.,verdict\n(?s:.*)\n\d+,40,.*,c,,`, runs)
 
 	table, runs = results(t, far+"}\nvary: {leader-region: [C, a]}")
 	assert.Regexp(t, `\nC +40\na +20\n`, table)

@@ -36,7 +36,7 @@ func (r report) title() string { return cmp.Or(r.Title, "A study of "+r.Subject)
 
 // results are the tables, with the lists that belong to them.
 func (r report) results() []section {
-	return slices.Concat(r.tables(r.Cells), r.byDrawn(), r.peakSections(), r.againstSockets(), r.published())
+	return slices.Concat(r.tables(r.Cells), r.siteTables(), r.byDrawn(), r.peakSections(), r.againstSockets(), r.published())
 }
 
 // method says what all runs have in common.
@@ -167,6 +167,7 @@ func (r report) published() []section {
 	var heads []string
 	found := make([]map[string]string, len(r.Published))
 	for i, f := range r.Published {
+		r := r.viewFor(f)
 		found[i] = map[string]string{}
 		for _, c := range r.Select(f.Where) {
 			_, rest := r.pinned(f.Where, c.Label)
@@ -185,7 +186,7 @@ func (r report) published() []section {
 	}
 	rows := [][]string{slices.Concat([]string{"figure", "where", "published"}, heads, []string{"source"})}
 	for i, f := range r.Published {
-		where, _ := r.pinned(f.Where, f.Where)
+		where, _ := r.viewFor(f).pinned(f.Where, f.Where)
 		row := []string{r.name(f.Measure) + ": " + r.describe(quantity(f)), r.label(where),
 			strings.TrimSpace(f.Bound + " " + exact(f.Value))}
 		for _, head := range heads {
@@ -315,17 +316,13 @@ func emptyRegions(cells []*study.Cell) (lines []string) {
 }
 
 // Unmeasured returns the measures that the study asks for, but no run reports.
-func Unmeasured(p *study.Plan) (names []string) {
-	r := report{Plan: p}
-	for _, q := range p.Table {
-		names = append(names, q.Measure)
-	}
+func Unmeasured(p *study.Plan) []string {
+	names := slices.DeleteFunc(p.Asked(), report{Plan: p}.has)
+	bySite := report{Plan: p.BySite()}
 	for _, plot := range p.Plots {
-		names = append(names, plot.Measure, cmp.Or(p.Across(plot), plot.Measure))
+		if plot.NamesSite() && !bySite.has(plot.Measure) && !slices.Contains(names, plot.Measure) {
+			names = append(names, plot.Measure+" by site")
+		}
 	}
-	for _, f := range p.Published {
-		names = append(names, f.Measure)
-	}
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), r.has)
+	return names
 }

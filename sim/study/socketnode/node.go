@@ -3,7 +3,6 @@ package socketnode
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"concord/prng"
@@ -89,9 +88,9 @@ func (n *node) OnRequest(c *protocol.Call) {
 		return
 	}
 	n.input(func() {
-		_, value, writes := strings.Cut(o.Text, " ")
-		n.chargeFor(n.cfg.Costs.RequestCost, len(value))
-		n.inner.OnRequest(&protocol.Call{Request: o.Text, Responder: responder{n, o.Request, writes}})
+		access, _ := protocol.ParseAccess(o.Text)
+		n.chargeFor(n.cfg.Costs.RequestCost, len(access.Value))
+		n.inner.OnRequest(&protocol.Call{Request: o.Text, Responder: responder{n, o.Request, access.Writes}})
 	})
 }
 
