@@ -167,17 +167,21 @@ func TestHelpListsOnlyTheSettingsOfTheProtocol(t *testing.T) {
 	assert.Contains(t, f.run(2, "raft -protocol=guage -help"), `did you mean "gauge"`)
 }
 
+// A busy machine can only add to a latency, so the test has lower bounds alone.
 func TestSitesAndKeysOnSockets(t *testing.T) {
 	f := newFolder(t)
 	f.write("far.csv", "RTT,east,west\neast,1,60\nwest,60,1\n")
-	out := f.run(0, "raft -protocol=epaxos -run-on=sockets -time-scale=1 -scenario=load -servers=1 -latency=far.csv -disk=none -clients=4 "+
-		"-keys=3 -duration=2s -seeds=1 -measure=commit-p1 -out a")
-	assert.Contains(t, out, "no violation in 1 runs (1 checked for linearizability)")
+	out := f.run(0, "raft -vary protocol=epaxos,multi-paxos -run-on=sockets -scenario=load -servers=2 -latency=far.csv -disk=none "+
+		"-leader-region=west -clients=8 -keys=3 -write-share=80 -duration=2s -seeds=1 -measure=commit-p1 -out a")
+	assert.Contains(t, out, "no violation in 2 runs (2 checked for linearizability)")
+	assert.NotContains(t, out, "only this machine")
 	rows := f.rows("a", "raft-sites.csv")
-	fastest, err := strconv.ParseFloat(rows[2][slices.Index(rows[0], "commit-p1 (ms)")], 64)
-	assert.NoError(t, err)
-	assert.Equal(t, "west", rows[2][0])
-	assert.GreaterOrEqual(t, fastest, 60.0, "a busy machine can only add to the way")
+	assert.Len(t, rows, 1+2*2)
+	for _, row := range rows[1:] {
+		fastest, err := strconv.ParseFloat(row[slices.Index(rows[0], "commit-p1 (ms)")], 64)
+		assert.NoError(t, err)
+		assert.GreaterOrEqual(t, fastest, 60.0, row[:2])
+	}
 }
 
 func TestAViewBySiteNeedsSites(t *testing.T) {

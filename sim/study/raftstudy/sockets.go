@@ -3,6 +3,7 @@ package raftstudy
 import (
 	"crypto/rand"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,6 +46,7 @@ func (c *cluster) launch() error {
 	var addresses []string
 	for _, h := range c.hosts {
 		cfg.Index, cfg.Timeouts, cfg.Seed = h.index, c.timeoutsOf(h.index), h.rng.Uint64()
+		cfg.Follows = !slices.Contains(c.mayLead, h.index)
 		n := h.program.(*socketNode)
 		var err error
 		if n.process, err = socketnode.Start(cfg); err != nil {
@@ -134,7 +136,7 @@ func (s *sockets) close() {
 func (s *sockets) warnIfUnfaithful() {
 	const tolerated = 20 // a twentieth of the run
 	c := s.c
-	if !c.hasCosts() {
+	if !c.hasCosts() && c.RegionOf(0) == "" {
 		c.result.Warn("The servers had no costs, so the run on sockets measured only this machine. Add a receive-cost.")
 	}
 	for _, n := range s.nodes {

@@ -50,8 +50,6 @@ func (s *setup) validateSockets() error {
 		return refuse("loss", "remove it")
 	case s.Bandwidth > 0:
 		return refuse("a limit of bandwidth", "use kib-cost")
-	case s.LeaderRegion != anyRegion:
-		return refuse("leader-region", "remove it")
 	case !(s.Sockets.TimeScale >= minTimeScale && s.Sockets.TimeScale <= maxTimeScale):
 		return fmt.Errorf("time-scale must be %v to %v", minTimeScale, maxTimeScale)
 	case (s.WarmUp+s.Duration).Seconds()*s.Sockets.TimeScale > study.MaxDuration.Seconds():

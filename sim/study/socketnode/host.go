@@ -30,6 +30,7 @@ type host struct {
 	slowedAt time.Duration // by the runner's clock, which is the node's clock until then
 	timer    time.Duration // by the node's clock
 
+	began        time.Time // the real time at which the present input began
 	reached      time.Time // the real time at which the present input's costs so far are paid
 	credit       time.Duration
 	diskFree     time.Time
@@ -62,7 +63,8 @@ func (h *host) armTimer() { h.Host.SetTimer(stretch(h.timer-h.Now(), cmp.Or(h.sc
 
 // paced runs an input, or a flush.
 func (h *host) paced(f func()) {
-	h.reached = time.Now().Add(-h.credit)
+	h.began = time.Now()
+	h.reached = h.began.Add(-h.credit)
 	f()
 	behind := time.Since(h.reached)
 	if h.credit = min(behind, maxCredit); h.scale > 0 {
@@ -112,7 +114,9 @@ func (h *host) SendOn(lane transport.Lane, to protocol.Addr, message []byte) {
 		h.work.Messages, h.work.Bytes = h.work.Messages+1, h.work.Bytes+len(message)+h.cfg.HeaderBytes
 		h.tally.Sent(ownnode.TypeOf(message), len(message)+h.cfg.HeaderBytes)
 	}
-	h.net.departure = h.reached
+	if h.net.departure = h.reached; !h.cfg.Costs.Any() && h.reached.Before(h.began) { // no cost uses the credit up
+		h.net.departure = h.began
+	}
 	h.Host.SendOn(lane, to, message)
 }
 

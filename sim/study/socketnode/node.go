@@ -71,6 +71,10 @@ func (n *node) OnTimer() {
 		n.armTimer()
 		return
 	}
+	if n.cfg.Follows && n.scale == 0 {
+		n.SetTimer(n.cfg.Timeouts.Heartbeat)
+		return
+	}
 	n.timer = protocol.Never
 	n.input(n.inner.OnTimer)
 }

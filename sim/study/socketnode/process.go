@@ -25,6 +25,8 @@ type Config struct {
 	// Protocol is the result of study.Chosen.Given. The process has the same defaults, also in unexported fields.
 	Protocol study.Pairs
 	Timeouts protocol.Timeouts
+	// Follows postpones the node's timer during the start, so that another node campaigns first.
+	Follows bool
 
 	// Names and Regions have the name and the region of each node, and Index is this node's place among them.
 	Names, Regions []string
