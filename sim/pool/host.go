@@ -23,7 +23,7 @@ type disk struct {
 
 // Host is a machine that takes part in the pool, or did.
 type Host struct {
-	// Pool is the member that runs on it; nil: none does.
+	// Pool is the member of SWIM that runs on it; nil: none does.
 	Pool *gossip.Pool
 	// Group is the part of a partitioned network that it is in.
 	Group int
@@ -37,6 +37,7 @@ type Host struct {
 	NoUDP bool
 
 	w        *World
+	process  Process // nil: none runs
 	index    int
 	name, id string
 	addr     netip.AddrPort
@@ -90,10 +91,10 @@ func (h *Host) Index() int { return h.index }
 // Life is how often it was started.
 func (h *Host) Life() int { return int(h.life) }
 
-func (h *Host) up() bool { return h.Pool != nil }
+func (h *Host) up() bool { return h.process != nil }
 
 // Up tells whether a member runs on it that has not left.
-func (h *Host) Up() bool { return h.Pool != nil && !h.left }
+func (h *Host) Up() bool { return h.up() && !h.left }
 
 func (h *Host) newID() { h.id = fmt.Sprintf("%016x-%08x", h.rng.Uint64(), h.index) }
 
@@ -107,18 +108,15 @@ func (h *Host) configure() swim.Config {
 	return cfg
 }
 
-// Start starts the member, which joins its seeds.
+// Start starts a member of SWIM, which joins its seeds.
 func (h *Host) Start() {
-	w := h.w
-	h.life++
-	h.outage = w.Now() - h.died
+	w, rng := h.w, h.Launch(swimProcess{h})
 	cfg := h.configure()
 	h.settings = cfg.WithDefaults()
 	cfg.Name, cfg.ID, cfg.Addr, cfg.Tags, cfg.Former = h.name, h.id, h.addr, h.Tags, h.kept.former
 	cfg.Incarnation, cfg.EventClock, cfg.QueryClock = h.kept.incarnation, h.kept.eventClock, h.kept.queryClock
 	cfg.Peers, h.kept.peers = h.kept.peers, nil
 	cfg.Observe, cfg.ShareResults = h.observer(cfg.Observe), true
-	rng := h.rng.Fork(fmt.Sprint(h.life))
 	g := gossip.Config{Swim: cfg, Claims: w.claims, Random: rng.Fork("sessions")}
 	var err error
 	if w.Key != "" {
@@ -131,9 +129,7 @@ func (h *Host) Start() {
 	if err != nil {
 		panic(fmt.Sprintf("pool: start %s: %v", h.name, err)) // a trial with a bad configuration
 	}
-	h.Pool, h.left, h.held, h.muted, h.blocked, h.inbox = p, false, 0, 0, 0, nil
-	h.wakes, h.alarm = tick.Never, h.inThisLife(h.wake)
-	h.note("start")
+	h.Pool = p
 	p.Rejoin(w.Now())
 	h.done()
 	var addrs []netip.AddrPort
@@ -175,7 +171,7 @@ func (h *Host) observer(last func(*swim.Observation)) func(*swim.Observation) {
 func (h *Host) inThisLife(f func()) func() {
 	life := h.life
 	return func() {
-		if h.Pool != nil && h.life == life {
+		if h.up() && h.life == life {
 			f()
 		}
 	}
@@ -183,7 +179,7 @@ func (h *Host) inThisLife(f func()) func() {
 
 // Crash ends the member's process.
 func (h *Host) Crash() {
-	if h.Pool == nil {
+	if !h.up() {
 		return
 	}
 	h.note("crash")
@@ -196,7 +192,7 @@ func (h *Host) Crash() {
 	if h.w.observe != nil {
 		h.w.observe.Died(h)
 	}
-	h.Pool, h.inbox = nil, nil
+	h.process, h.Pool, h.inbox = nil, nil, nil
 	h.died, h.outage = h.w.Now(), 0
 	h.w.endLines(h)
 }
@@ -211,7 +207,7 @@ func (h *Host) Wall(on, ends bool) {
 
 // refused is for how long its machine refused connections when it was without a process last.
 func (h *Host) refused() time.Duration {
-	if h.Pool != nil {
+	if h.up() {
 		return h.outage
 	}
 	return h.w.Now() - h.died
@@ -272,7 +268,7 @@ func (h *Host) knows(o *Host) bool {
 
 // Hold stops the process for a time. Messages wait for it.
 func (h *Host) Hold(d time.Duration) {
-	if h.Pool == nil {
+	if !h.up() {
 		return
 	}
 	if h.held <= h.w.Now() {
@@ -287,7 +283,7 @@ func (h *Host) Mute(d time.Duration) { h.muted = max(h.muted, h.w.Now()+d) }
 // Block makes sending and receiving block for a time. Unlike with Mute, the process stops at the first message that it
 // sends, so it does not go on to probe and suspect one member after the other.
 func (h *Host) Block(d time.Duration) {
-	if h.Pool != nil {
+	if h.up() {
 		h.blocked = max(h.blocked, h.w.Now()+d)
 		h.w.After(d, "resume", h.index, h.inThisLife(h.resume))
 	}
@@ -313,7 +309,7 @@ func (h *Host) receive(m *letter) {
 	h.take(m)
 }
 
-// take hands a message to the member. The trial decides about senders of unreadable ones.
+// take hands a message to the process.
 func (h *Host) take(m *letter) {
 	h.w.trace.Word(uint64(h.w.Now()))
 	h.w.trace.Word(uint64(h.index)<<32 | uint64(m.from))
@@ -321,12 +317,14 @@ func (h *Host) take(m *letter) {
 	if h.w.Tap != nil {
 		h.w.Tap.Delivered(m.number)
 	}
+	if h.w.Meter != nil {
+		h.w.Meter.Received(h, len(m.payload)+h.w.HeaderBytes)
+	}
 	conn := uint64(0)
 	if m.stream && !m.answer {
 		conn = uint64(m.from) + 1
 	}
-	_ = h.Pool.ReceiveOver(h.w.Now(), m.source, conn, m.stream, m.payload)
-	h.done()
+	h.process.Receive(Message{From: int(m.from), Source: m.source, Conn: conn, Stream: m.stream, Payload: m.payload})
 	if h.cost > 0 {
 		h.Hold(h.rng.Duration(0, h.cost))
 	}
@@ -336,12 +334,7 @@ func (h *Host) streamFailed(to netip.AddrPort, refused bool) {
 	if h.isHeld() {
 		return // it has not waited for the answer
 	}
-	if refused {
-		h.Pool.StreamRefused(h.w.Now(), to)
-	} else {
-		h.Pool.StreamFailed(h.w.Now(), to)
-	}
-	h.done()
+	h.process.StreamFailed(to, refused)
 }
 
 // resume goes on after the host was held up. It does the due work first, because that is the harder order, and then
@@ -351,8 +344,8 @@ func (h *Host) resume() {
 		h.w.At(h.held, "resume", h.index, h.inThisLife(h.resume))
 		return
 	}
-	h.tick()
-	for len(h.inbox) > 0 && !h.isHeld() && h.blocked <= h.w.Now() && h.Pool != nil {
+	h.process.Wake()
+	for len(h.inbox) > 0 && !h.isHeld() && h.blocked <= h.w.Now() && h.up() {
 		m := h.inbox[0]
 		h.inbox[0] = nil
 		h.inbox = h.inbox[1:]
@@ -366,9 +359,7 @@ func (h *Host) wake() {
 		return
 	}
 	h.wakes = tick.Never
-	if !h.isHeld() {
-		h.tick()
-	}
+	h.Ring()
 }
 
 func (h *Host) tick() {
@@ -395,8 +386,7 @@ func (h *Host) done() {
 		h.kept.eventClock, h.kept.queryClock = h.Pool.EventClock(), h.Pool.QueryClock()
 		h.left = h.left || out.Left
 		for i := range out.Sends {
-			w.Post(h, &out.Sends[i])
-			h.held = max(h.held, h.blocked)
+			h.Send(&out.Sends[i], 0)
 		}
 		if w.Log != nil {
 			h.logOutput(out)

@@ -121,13 +121,19 @@ func (w *World) walled(from, to *Host, m *letter) bool {
 }
 
 // Post sends a message on its way.
-func (w *World) Post(from *Host, s *gossip.Send) {
+func (w *World) Post(from *Host, s *gossip.Send) { w.post(from, s, 0) }
+
+// post returns when a stream arrives, which is no earlier than notBefore.
+func (w *World) post(from *Host, s *gossip.Send, notBefore time.Duration) (arrives time.Duration) {
 	m := &letter{from: int32(from.index), life: from.life, stream: s.Stream, source: from.addr, to: s.To,
 		payload: s.Payload, answer: s.Conn != 0}
 	leave, to := max(w.Now(), from.muted, from.blocked), w.hostAt(s.To)
 	size := len(s.Payload) + w.HeaderBytes
 	if w.Tap != nil {
 		m.number = w.Tap.Sent(from, to, s)
+	}
+	if w.Meter != nil {
+		w.Meter.Sent(from, s.Payload, size)
 	}
 	if w.Distance != nil && to != nil {
 		leave += w.Distance(from, to)
@@ -136,8 +142,9 @@ func (w *World) Post(from *Host, s *gossip.Send) {
 		w.sent.Streams++
 		w.sent.StreamBytes += uint64(size)
 		queued := w.net.Enqueue(w.route(from, to), size) - w.Now()
-		w.carry(m, leave+queued+w.net.Delay(w.route(from, to))+w.retransmit(m, w.route(from, to)))
-		return
+		arrives = max(notBefore, leave+queued+w.net.Delay(w.route(from, to))+w.retransmit(m, w.route(from, to)))
+		w.carry(m, arrives)
+		return arrives
 	}
 	if from.Walled && to != nil {
 		from.spoke[int32(to.index)] = true
@@ -151,6 +158,7 @@ func (w *World) Post(from *Host, s *gossip.Send) {
 	if len(delays) == 0 {
 		w.drop(m, "the network has lost it")
 	}
+	return 0
 }
 
 func (w *World) drop(m *letter, why string) {
@@ -168,11 +176,13 @@ func (w *World) retransmit(m *letter, l virtual.Link) time.Duration {
 
 // carry makes a message arrive at a time.
 func (w *World) carry(m *letter, at time.Duration) {
+	w.underWay++
 	w.At(at, "letter", virtual.NoHost, func() { w.arrived(m) })
 }
 
 // arrived hands a message to the machine at its address.
 func (w *World) arrived(m *letter) {
+	w.underWay--
 	from, to := w.Hosts[m.from], w.hostAt(m.to)
 	cut := m.lost ||
 		to != nil && (w.blocked(from, to) || m.stream && w.blocked(to, from) || !m.stream && (from.NoUDP || to.NoUDP))

@@ -1,6 +1,6 @@
 // Package pool simulates pools of gossip alone, with up to ten thousand members. They run in one goroutine, on a
 // virtual clock and a virtual network, under faults. Members are real gossip.Pools with their codec, so only bytes
-// cross. The same seed gives the same run, event by event.
+// cross. A host can also run the Process of another protocol. The same seed gives the same run, event by event.
 //
 // Trial checks the promises of the SWIM and Lifeguard papers (seeds with faults, invariants in pool/invariants), and
 // sim/study/gossipstudy measures them.
@@ -49,6 +49,8 @@ type Options struct {
 	Variant variant.Variant
 	// Tap, if not nil, sees all that a diagram shows.
 	Tap Tap
+	// Meter, if not nil, counts the traffic of each host.
+	Meter Meter
 	// Progress, if not nil, is called after each progressEvery events, and after each member of Regather.
 	Progress func(w *World)
 }
@@ -61,6 +63,12 @@ type Observer interface {
 	Did(h *Host, out *gossip.Output)
 	// Died is called when a member's process ends.
 	Died(h *Host)
+}
+
+// Meter sees the size of each message, which includes HeaderBytes.
+type Meter interface {
+	Sent(from *Host, payload []byte, size int)
+	Received(by *Host, size int)
 }
 
 // Tap sees each message and each step of a world, and must not change it. Package pooltrace records a trace with one.
@@ -93,6 +101,8 @@ type World struct {
 	tally   spec.Tally       // of the judges
 	watch   *swimwatch.Watch // nil: no situation is counted
 	claims  *swimwire.Claims // nil: each member has its own
+
+	underWay int // letters
 }
 
 // Traffic counts the members' messages.
@@ -133,6 +143,9 @@ func (w *World) Sent() Traffic {
 	sent.Events = w.Events()
 	return sent
 }
+
+// UnderWay is the number of messages that have not arrived yet.
+func (w *World) UnderWay() int { return w.underWay }
 
 // Network has the latencies and bandwidths, by the index of the host. Partitions need Cut.
 func (w *World) Network() *virtual.Network { return w.net }
