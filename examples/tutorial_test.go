@@ -99,10 +99,30 @@ func TestLatencyAgainstThroughput(t *testing.T) {
 	require.Regexp(t, `(?s)run-on=simulator<.*run-on=sockets<`, read(t, m.dir+"/real/latency-throughput.svg"))
 }
 
+// TestOwnMembership does what docs/membership.md says.
+func TestOwnMembership(t *testing.T) {
+	needOtherModules(t)
+	m, page := newModule(t), read(t, "../docs/membership.md")
+	m.write("main.go", blocks(page, "go")[0])
+	requireShown(t, blocks(page, "text")[0], m.run(blocks(page, "sh")[0]))
+	requireShown(t, blocks(page, "text")[1], m.run(blocks(page, "sh")[1]))
+
+	m.write("main.go", strings.Replace(regexp.MustCompile(`(?s)func main.*?\n}\n`).ReplaceAllString(blocks(page, "go")[0],
+		blocks(page, "go")[1]), "cmd/sim/labstudy", "protocol/console", 1))
+	// The first node finds its predecessor absent. Then the second node starts, and broadcasts.
+	m.run(withFreePorts(t, `go get .; go build -o node; mkfifo first; all=$(echo 127.0.0.1:{7001,7002,7003})
+./node -dir a -listen 127.0.0.1:7001 $all > first &
+exec 3< first; trap 'kill $(jobs -p)' EXIT
+grep -m1 failed <&3
+printf 'broadcast %s\n' {1..30} > requests
+./node -dir b -listen 127.0.0.1:7002 $all < requests > second &
+grep -m1 delivered <&3`))
+}
+
 func TestExamplesAreShort(t *testing.T) {
 	t.Parallel()
 	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199,
-		"jobs": 399, "craq": 199, "pigpaxos": 199, "chain": 249, "epaxos": 349} {
+		"jobs": 399, "craq": 199, "pigpaxos": 199, "chain": 249, "epaxos": 349, "rapid": 199, "plumtree": 199} {
 		files, err := os.ReadDir(example)
 		require.NoError(t, err)
 		lines := 0

@@ -14,8 +14,8 @@
 // The network may lose, delay, reorder and duplicate messages, but does not change them. That also holds for the
 // messages that a node sends to itself. A node may crash at any moment. It then starts again with only what it has saved.
 //
-// The folder examples has Paxos, Multi-Paxos, PigPaxos, EPaxos, ABD, primary-backup, chain replication and CRAQ. Package
-// concord/replica is a Node, too.
+// The folder examples has Paxos, Multi-Paxos, PigPaxos, EPaxos, ABD, primary-backup, chain replication, CRAQ, Rapid and
+// Plumtree. Package concord/replica is a Node, too.
 package protocol
 
 import (

@@ -1,6 +1,11 @@
 package protocol
 
-import "time"
+import (
+	"strconv"
+	"time"
+
+	"concord/prng"
+)
 
 // This file has the calls by which a node talks to a study (see package concord/cmd/sim/labstudy). Each call is optional
 // for a Host, and the runner and the lab implement none of them.
@@ -70,10 +75,24 @@ const (
 	Failed
 )
 
+// String returns alive, suspect or failed.
+func (b Belief) String() string {
+	switch b {
+	case Alive:
+		return "alive"
+	case Suspect:
+		return "suspect"
+	case Failed:
+		return "failed"
+	}
+	return "belief " + strconv.Itoa(int(b))
+}
+
 // Believer is a Host that follows the views of a membership protocol. See [Env.Believe].
 type Believer interface{ Believe(peer Addr, is Belief) }
 
-// Believe tells a study of membership that the node's view of a peer has changed. Other hosts ignore Believe.
+// Believe tells a study of membership what the node now believes about a peer. A node begins each life with the belief that
+// the pool's first members are Alive. It may repeat a belief. The console prints each change, and other hosts ignore Believe.
 func (e *Env) Believe(peer Addr, is Belief) {
 	if b, ok := e.Host.(Believer); ok {
 		b.Believe(peer, is)
@@ -83,9 +102,26 @@ func (e *Env) Believe(peer Addr, is Belief) {
 // Deliverer is a Host that follows the spread of broadcasts. See [Env.Deliver].
 type Deliverer interface{ Deliver(id string) }
 
-// Deliver tells a study of membership that the broadcast with an ID has reached the node. Other hosts ignore Deliver.
+// Deliver tells a study that a broadcast has reached the node. The broadcast began at some node with the request
+// "broadcast ID". The console prints the ID, and other hosts ignore Deliver.
 func (e *Env) Deliver(id string) {
 	if d, ok := e.Host.(Deliverer); ok {
 		d.Deliver(id)
 	}
+}
+
+// Sharer is a Host of many nodes that builds their common values only once. See [Common].
+type Sharer interface {
+	Common(name string, build func(*prng.Rand) any) any
+}
+
+// Common returns a value that is the same at all nodes, such as a random overlay. build must depend only on its random
+// numbers, on Env.Peers and on settings that all nodes have. A study calls build once for each name and run, with numbers
+// from the run's seed, and its nodes share the result: do not change it. Other hosts call build each time, with numbers
+// that depend only on the name.
+func Common[T any](env *Env, name string, build func(*prng.Rand) T) T {
+	if s, ok := env.Host.(Sharer); ok {
+		return s.Common(name, func(rng *prng.Rand) any { return build(rng) }).(T)
+	}
+	return build(prng.New(0).Fork(name))
 }

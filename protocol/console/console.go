@@ -1,5 +1,5 @@
 // Package console is the main function of a program that runs one node of a protocol. Each line of its standard input
-// is a request, and it prints each response.
+// is a request, and it prints each response. It also prints what the node passes to Env.Believe and Env.Deliver.
 //
 //	program -dir a -listen 127.0.0.1:7001 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003
 package console
@@ -35,13 +35,36 @@ func Main(start protocol.Protocol) {
 	if cfg.Transport, err = sockets.Listen(*listen); err != nil {
 		log.Fatal(err)
 	}
-	node, err := runner.Start(cfg, start)
+	node, err := runner.Start(cfg, printing(start, os.Stdout))
 	if err != nil {
 		log.Fatal(err)
 	}
 	go serve(node, os.Stdin, *timeout)
 	log.Fatal(node.Wait())
 }
+
+// printer is a host that shows the beliefs and deliveries of its node.
+type printer struct {
+	protocol.Host
+	out     io.Writer
+	beliefs map[protocol.Addr]protocol.Belief
+}
+
+func printing(start protocol.Protocol, out io.Writer) protocol.Protocol {
+	return func(env *protocol.Env) (protocol.Node, error) {
+		env.Host = printer{env.Host, out, map[protocol.Addr]protocol.Belief{}}
+		return start(env)
+	}
+}
+
+func (p printer) Believe(peer protocol.Addr, is protocol.Belief) {
+	if p.beliefs[peer] != is {
+		p.beliefs[peer] = is
+		fmt.Fprintln(p.out, peer, is)
+	}
+}
+
+func (p printer) Deliver(id string) { fmt.Fprintln(p.out, "delivered", id) }
 
 func serve(node protocol.Caller, requests io.Reader, timeout time.Duration) {
 	lines := bufio.NewScanner(requests)

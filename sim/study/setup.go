@@ -101,11 +101,14 @@ func (s *Subject) defaults(setup Setup, given Pairs) (all Pairs) {
 	idle, _ := sift(twin.Interface().(Setup).Resolve(func(string) bool { return true }))
 	idle = append(idle, NoEffect{Setting: direction.setting}, NoEffect{Setting: unit.setting}) // see Network.Reading
 	idle = append(idle, NoEffect{Setting: eventsName})                                         // the scenario stands for them
-	if !given.Has(presetName) {
+	isIdle := func(name string) bool {
+		return slices.ContainsFunc(idle, func(e NoEffect) bool { return e.Setting == name })
+	}
+	if !given.Has(presetName) && !isIdle(presetName) {
 		all = Pairs{{presetName, s.Presets[0].Name}}
 	}
 	for _, one := range s.Choices(setup) {
-		matters := one.own || !slices.ContainsFunc(idle, func(e NoEffect) bool { return e.Setting == one.Name })
+		matters := one.own || !isIdle(one.Name)
 		if matters && one.Bit == 0 && !given.Has(one.Name) {
 			all = append(all, Pair{one.Name, one.Text()})
 		}

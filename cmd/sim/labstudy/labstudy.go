@@ -1,12 +1,13 @@
-// Package labstudy compares your own protocol with Raft, on the same network and disks, with the same clients and
-// events. It provides the main function of a program that works like the command "sim study", with your protocol added:
+// Package labstudy compares your own protocol with Raft or with SWIM, on the same network, and with the same events
+// and measures. It provides the main function of a program that works like the command "sim study", with your protocol added:
 //
 //	func main() { labstudy.Main(labstudy.Protocol{Name: "mine", Start: start}) }
 //
 //	go run . study raft -vary protocol=raft,mine -events='0s crash leader'
+//	go run . study gossip -vary protocol=swim,mine -events='0s crash n0-n9'
 //
 // This package is separate from package concord/sim/lab, so that tests do not depend on the modules that draw plots.
-// docs/protocols.md has an example.
+// docs/protocols.md and docs/membership.md have examples.
 package labstudy
 
 import (
@@ -25,9 +26,10 @@ import (
 	"concord/sim/study/raftstudy"
 )
 
-// Protocol describes a protocol that the lab can test as lab.Protocol(start, lab.Register). If it has leaders, its
-// nodes implement [protocol.Leader]. If the nodes have roles, they implement [protocol.Specialist]. Runs are
-// concurrent, so nodes must share no variables.
+// Protocol describes a protocol. For the subject raft, it is one that the lab can test as lab.Protocol(start,
+// lab.Register). If it has leaders, its nodes implement [protocol.Leader]. If the nodes have roles, they implement
+// [protocol.Specialist]. For the subject gossip, its nodes call Env.Believe, Env.Deliver, or both. Runs are concurrent, so
+// nodes must share no variables, except through [protocol.Common].
 type Protocol struct {
 	// Name selects the protocol in the study's setting "protocol", as in -vary protocol=raft,mine.
 	Name string
@@ -65,21 +67,25 @@ func Main(protocols ...Protocol) {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Path != "command-line-arguments" {
 		arguments.Program, arguments.Package = path.Base(info.Path), info.Path
 	}
-	all, err := subjects(protocols)
-	if err == nil && (len(os.Args) < 2 || os.Args[1] != "study") {
-		err = errors.New(arguments.Named("the only command is study: try 'go run ./cmd/{program} study raft -help'"))
+	if len(os.Args) < 2 || os.Args[1] != "study" {
+		os.Exit(arguments.Complain(errors.New(
+			arguments.Named("the only command is study: try 'go run ./cmd/{program} study -help'"))))
 	}
-	if err != nil {
-		os.Exit(arguments.Complain(err))
-	}
-	command.Subjects = all
+	command.Subjects = subjects(protocols)
 	os.Exit(command.Main(os.Args[2:]))
 }
 
-// subjects returns all that the program can study.
-func subjects(protocols []Protocol) ([]*study.Subject, error) {
+// subjects returns all that the program can study. A protocol does not say which subject it is for, so both get it, and
+// the command checks its names only against the subject that is studied.
+func subjects(protocols []Protocol) []*study.Subject {
+	return []*study.Subject{gossipstudy.Subject.With(beside(command.GossipProtocols, protocols)...),
+		raftstudy.Subject.With(beside(command.Protocols, protocols)...)}
+}
+
+// beside adds the user's protocols to the examples.
+func beside(examples []study.Protocol, protocols []Protocol) []study.Protocol {
 	// A program may be older than an example of the same name, so only Multi-Paxos has always been taken.
-	all := slices.DeleteFunc(slices.Clone(command.Protocols), func(example study.Protocol) bool {
+	all := slices.DeleteFunc(slices.Clone(examples), func(example study.Protocol) bool {
 		return !strings.HasPrefix(example.Name, "multi-paxos") &&
 			slices.ContainsFunc(protocols, func(p Protocol) bool { return p.Name == example.Name })
 	})
@@ -87,6 +93,5 @@ func subjects(protocols []Protocol) ([]*study.Subject, error) {
 		all = append(all, study.Protocol{Name: p.Name, Start: p.Start, WithTimeouts: p.WithTimeouts, Config: p.Config,
 			Measures: p.Measures, Reads: p.Reads, Keys: p.Keys})
 	}
-	raft := raftstudy.Subject.With(all...)
-	return []*study.Subject{gossipstudy.Subject, raft}, raft.CheckProtocols(command.OptionNames()...)
+	return all
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	command "concord/cmd/sim/study"
 	"concord/examples/multipaxos"
 	"concord/protocol"
 )
@@ -38,16 +39,25 @@ func TestBadProtocolsAreRefused(t *testing.T) {
 		`another protocol measures "hops" in ""`: {{Name: "one", Start: start, Measures: []protocol.Measure{{Name: "hops"}}},
 			{Name: "two", Start: start, Measures: []protocol.Measure{{Name: "hops", Unit: "ms"}}}},
 	} {
-		_, err := subjects(protocols)
-		require.ErrorContains(t, err, want)
+		require.ErrorContains(t, subjects(protocols)[1].CheckProtocols(command.OptionNames()...), want)
 	}
+}
+
+func TestANameNeedsToFitOnlyTheSubjectThatIsStudied(t *testing.T) {
+	t.Parallel()
+	all := subjects([]Protocol{{Name: "mine", Config: struct {
+		multipaxos.Config
+		Servers, Fanout int
+	}{}}})
+	require.Equal(t, []string{"swim", "rapid", "plumtree", "mine"}, all[0].ProtocolNames())
+	require.NoError(t, all[0].CheckProtocols(command.OptionNames()...))
+	require.ErrorContains(t, all[1].CheckProtocols(), `setting or option "servers"`)
 }
 
 // A program that was written before an example existed may have given its own protocol that name.
 func TestOwnProtocolReplacesALaterExample(t *testing.T) {
 	t.Parallel()
-	all, err := subjects([]Protocol{{Name: "chain", Start: multipaxos.Config{}.Start, Reads: "its own way"}})
-	require.NoError(t, err)
+	all := subjects([]Protocol{{Name: "chain", Start: multipaxos.Config{}.Start, Reads: "its own way"}})
 	var reads []string
 	for _, p := range all[1].Protocols {
 		if p.Name == "chain" {

@@ -133,7 +133,7 @@ func (c *command) open(word string) (*study.Subject, error) {
 	c.study, c.name, c.dir = study.New(word), word, "."
 	subject, unknown := study.Find(word, Subjects)
 	if unknown == nil {
-		return subject, nil
+		return subject, subject.CheckProtocols(OptionNames()...)
 	}
 	text, err := study.ReadText(word)
 	if errors.Is(err, fs.ErrNotExist) && !strings.ContainsAny(word, "./") {
@@ -149,7 +149,7 @@ func (c *command) open(word string) (*study.Subject, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", word, err)
 	}
-	return subject, nil
+	return subject, subject.CheckProtocols(OptionNames()...)
 }
 
 // OptionNames are those of the command's own options, which no setting may have.

@@ -6,6 +6,8 @@ import (
 	"concord/examples/epaxos"
 	"concord/examples/multipaxos"
 	"concord/examples/pigpaxos"
+	"concord/examples/plumtree"
+	"concord/examples/rapid"
 	"concord/protocol"
 	"concord/sim/study"
 	"concord/sim/study/gossipstudy"
@@ -13,7 +15,13 @@ import (
 )
 
 // Subjects are all that can be studied. cmd/sim adds whole agents, which cmd/workbench must not link.
-var Subjects = []*study.Subject{gossipstudy.Subject, raftstudy.Subject.With(Protocols...)}
+var Subjects = []*study.Subject{gossipstudy.Subject.With(GossipProtocols...), raftstudy.Subject.With(Protocols...)}
+
+// GossipProtocols are the examples that can run in SWIM's place.
+var GossipProtocols = []study.Protocol{
+	{Name: "rapid", Config: rapid.Defaults, Measures: rapid.Measures},
+	{Name: "plumtree", Config: plumtree.Defaults, Measures: plumtree.Measures},
+}
 
 // Protocols are the examples that can run in Raft's place. A variant's name is the same protocol with other defaults.
 var Protocols = []study.Protocol{

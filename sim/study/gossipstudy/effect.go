@@ -4,7 +4,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 
+	"concord/internal/setting"
 	"concord/sim/study"
 	"concord/swim"
 )
@@ -26,7 +28,7 @@ func (s *Setup) has(r swim.Rules) bool { return s.Without&(r|r.Needs()) == 0 }
 func (s *Setup) checkEffects(given func(string) bool) error {
 	var errs []error
 	refused := map[string]bool{}
-	for _, c := range slices.Concat(s.ofScenario(), s.ofProtocol()) {
+	for _, c := range slices.Concat(s.ofKind(), s.ofScenario(), s.ofProtocol()) {
 		for name := range strings.FieldsSeq(c.settings) {
 			if !c.holds && given(name) && !refused[name] {
 				refused[name] = true
@@ -35,6 +37,33 @@ func (s *Setup) checkEffects(given func(string) bool) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// ofSWIM names the settings of SWIM.
+var ofSWIM = sync.OnceValue(func() string {
+	names := "preset"
+	for _, one := range setting.SWIM.Fields(&swim.Config{}) {
+		names += " " + one.Name
+	}
+	return names
+})
+
+// ofKind has the settings that only SWIM gets, and those that only another protocol gets.
+func (s *Setup) ofKind() []condition {
+	return []condition{
+		{ofSWIM(), s.Own() == nil, "protocol=swim"},
+		{"transport", s.Own() != nil, "another protocol than swim, which uses both UDP and TCP"},
+	}
+}
+
+// Withheld implements study.Selective.
+func (s *Setup) Withheld() (names []string) {
+	for _, c := range s.ofKind() {
+		if !c.holds {
+			names = append(names, strings.Fields(c.settings)...)
+		}
+	}
+	return names
 }
 
 // ofScenario has the conditions on what happens in the run.
@@ -51,6 +80,7 @@ func (s *Setup) ofScenario() []condition {
 		{"scenario", s.Events == nil, "a run without events"},
 		{"join-interval", s.is(joins), "scenario=joins"},
 		{"warm-up", s.formed(), "a pool that has formed, not scenario=joins or a join of all members"},
+		{"warm-up-updates", s.WarmUp > 0 && s.firstUpdater() >= 0, "a warm-up, and an update by a member that does not join later"},
 		{"cut", s.is(partition), "scenario=partition"},
 		{"slow-by anomaly respite lag pauses", slow, "slow members, such as slow=4"},
 		{"anomaly respite", s.SlowBy != lag, "slow-by=block or mute"},

@@ -167,3 +167,22 @@ func TestAPoolThatPartsAgainHasNotRecovered(t *testing.T) {
 	assert.Greater(t, late.Values["recovery"], 0.05)
 	assert.Less(t, late.Values["recovery"], study.Never)
 }
+
+func TestTheTrafficOfSWIMByTypeAndWithHeaders(t *testing.T) {
+	t.Parallel()
+	bare, with := play(t, "preset=swim header-bytes=0", "none").Values, play(t, "preset=swim", "none").Values
+	assert.InDelta(t, bare["bytes"]+28*bare["messages"], with["bytes"], 1e-9)
+	assert.InDelta(t, 1, with["messages.Ping"], 0.01)
+	assert.InDelta(t, with["bytes"], with["bytes.Ping"]+with["bytes.Ack"], 1e-9)
+
+	joined := play(t, "", "0s join n7; 1s crash n0").Values
+	assert.NotContains(t, joined, "messages.unknown")
+	assert.Positive(t, joined["messages.PushPull"]*joined["messages.PingReq"]*joined["messages.Gossip"])
+}
+
+func TestEachUpdateOfSWIMHasItsOwnReach(t *testing.T) {
+	t.Parallel()
+	values := play(t, "preset=swim piggyback=off latency=10ms duration=2s", "0s update n0 every 1s; 500ms loss n0>n1 100").Values
+	assert.InDelta(t, (100+600.0/7)/2, values["reach"], 1e-6)
+	assert.InDelta(t, 0.01, values["last-delivery"], 1e-6)
+}

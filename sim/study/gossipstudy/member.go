@@ -3,22 +3,39 @@ package gossipstudy
 import (
 	"net/netip"
 	"slices"
-	"strconv"
-	"time"
 
-	"concord/gossip"
 	"concord/sim/pool"
 	"concord/sim/study"
 	"concord/sim/virtual"
 	"concord/swim"
 )
 
+// kind is what differs between the members of SWIM and those of another protocol.
+type kind interface {
+	// found starts the first members, which know each other.
+	found([]*pool.Host)
+	// start starts a member later, which joins the host's Seeds.
+	start(*pool.Host)
+	// update makes a member spread its next version. The news is nil if the update is not measured.
+	update(h *pool.Host, version int, n *news)
+	// state is what a running member believes about a member, or 0 if it has not heard of that member.
+	state(h, about *pool.Host) swim.State
+	// viewSize counts the members that a running member takes for alive or suspect, with itself.
+	viewSize(*pool.Host) int
+	typeOf(message []byte) string
+	// sumUp adds what only this kind has to the result.
+	sumUp()
+}
+
 // member is what the events have done to a host.
 type member struct {
 	absent  bool           // it has not joined yet, or an event has stopped it
+	killed  bool           // only its process has ended, so its disk has lost nothing
 	home    netip.AddrPort // its address when it was stopped
 	updates int
-	failure *news // of its first crash or kill
+
+	firstUpdate *news
+	failure     *news // of its first crash or kill
 }
 
 // do is study.Stage.Do.
@@ -38,32 +55,34 @@ func (r *run) do(v study.Verb, host int) (effect bool) {
 		fallthrough
 	case study.Join:
 		m.absent, h.Seeds = false, r.seeds(h)
-		h.Start()
+		r.kind.start(h)
 	}
 	return true
 }
 
+// update measures no update of the warm-up, and none that comes as the run ends.
 func (r *run) update(h *pool.Host, m *member) (effect bool) {
-	if m.updates++; m.updates == 1 {
-		r.updates = append(r.updates, r.watch(h, func(m *swim.Member) bool { return m.Tags["version"] != "" }))
+	m.updates++
+	var n *news
+	if r.measuring && r.w.Now() < r.end {
+		n = r.watch(h, 1+m.updates)
+		if r.updates = append(r.updates, n); m.firstUpdate == nil {
+			m.firstUpdate, r.firstUpdates = n, append(r.firstUpdates, n)
+		}
 	}
-	if !h.Up() {
-		return false
+	if h.Up() {
+		r.kind.update(h, 1+m.updates, n)
 	}
-	h.Tags = map[string]string{"version": strconv.Itoa(1 + m.updates)}
-	h.Do(func(p *gossip.Pool, now time.Duration) {
-		_ = p.SetTags(now, h.Tags) // they are small, and the member has not left
-	})
-	return true
+	return h.Up()
 }
 
 func (r *run) stop(v study.Verb, h *pool.Host, m *member) {
 	if m.failure == nil {
-		m.failure = r.watch(h, func(m *swim.Member) bool { return m.State == swim.StateDead })
+		m.failure = r.watch(h, ofFailure)
 		r.failures = append(r.failures, m.failure)
 	}
-	m.absent, m.home = true, h.Addr()
-	if v == study.Kill {
+	m.absent, m.killed, m.home = true, v == study.Kill, h.Addr()
+	if m.killed {
 		h.Crash()
 	} else {
 		h.PowerOff()

@@ -12,7 +12,7 @@ type observer struct {
 	w    *pool.World
 	slow int
 
-	watched []*news
+	watched []*news // that may still spread
 
 	declared                  []bool // failed, by any member
 	mistakes, healthyMistakes float64
@@ -46,7 +46,7 @@ func (o *observer) stay() (members float64) {
 func (o *observer) probes() (all, failed float64) {
 	all, failed = o.probed, o.unanswered
 	for _, h := range o.w.Hosts {
-		if h.Up() {
+		if h.Up() && h.Pool != nil {
 			s := h.Pool.Stats()
 			all, failed = all+float64(s.ProbesAnswered+s.ProbesFailed), failed+float64(s.ProbesFailed)
 		}
@@ -58,8 +58,11 @@ func (o *observer) probes() (all, failed float64) {
 func (o *observer) Died(h *pool.Host) {
 	for _, n := range o.watched {
 		if !n.outdated {
-			n.ignorant[h.Index()] = false
+			n.spare(h)
 		}
+	}
+	if h.Pool == nil {
+		return
 	}
 	s := h.Pool.Stats()
 	o.probed, o.unanswered = o.probed+float64(s.ProbesAnswered+s.ProbesFailed), o.unanswered+float64(s.ProbesFailed)
@@ -75,7 +78,7 @@ func (o *observer) Did(h *pool.Host, out *gossip.Output) {
 	}
 	if len(out.Events)+len(out.Notices) > 0 {
 		for _, n := range o.watched {
-			n.ask(h, o.w.Now())
+			n.askSWIM(h, o.w.Now())
 		}
 	}
 	for i := range out.Events {

@@ -52,12 +52,12 @@ func (r *run) united() bool { return r.listsAll(swim.State.IsLive) }
 // listsAll tells whether the healthy members run, and have each other in an accepted state.
 func (r *run) listsAll(accepts func(swim.State) bool) bool {
 	healthy := r.healthyHosts()
-	if slices.ContainsFunc(healthy, func(h *pool.Host) bool { return !h.Up() || h.Pool.NumAlive() < len(healthy) }) {
+	if slices.ContainsFunc(healthy, func(h *pool.Host) bool { return !h.Up() || r.kind.viewSize(h) < len(healthy) }) {
 		return false
 	}
 	for _, h := range healthy {
 		for _, other := range healthy {
-			if m, _ := h.Pool.Member(other.Name()); !accepts(m.State) {
+			if !accepts(r.kind.state(h, other)) {
 				return false
 			}
 		}

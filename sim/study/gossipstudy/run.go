@@ -19,13 +19,18 @@ type run struct {
 	*Setup
 	observer
 	study.Result
+	kind       kind
+	traffic    *traffic
+	err        error // what has ended the run
 	rng        *prng.Rand
 	net        internet
 	began, end time.Duration // of the measurement, which begins at time zero
 
 	player            *study.Player // nil before time zero
+	measuring         bool          // time zero has come
 	members           []member
 	updates, failures []*news
+	firstUpdates      []*news    // of each member
 	samplers          []*sampler // those that have not ended
 }
 
@@ -33,7 +38,22 @@ type run struct {
 const patience = 300
 
 // Run implements study.Setup.
-func (s *Setup) Run(seed uint64) (study.Result, error) {
+func (s *Setup) Run(seed uint64) (study.Result, error) { return s.Watch(seed, func(float64) {}) }
+
+// Estimate implements study.Lengthy. It does not say, because the time depends on the protocol and on the faults.
+func (s *Setup) Estimate() time.Duration { return 0 }
+
+// Watch implements study.Lengthy.
+func (s *Setup) Watch(seed uint64, progress func(share float64)) (study.Result, error) {
+	r := newRun(s, seed)
+	r.w.Progress = func(w *pool.World) { progress(float64(w.Now()) / float64(r.end)) }
+	if r.warmUp(); r.err == nil {
+		r.measure()
+	}
+	return r.Result, r.err
+}
+
+func newRun(s *Setup, seed uint64) *run {
 	r := &run{Setup: s, rng: prng.New(seed).Fork("scenario"), members: make([]member, s.Members),
 		Result: study.Result{Values: map[string]float64{}, Series: map[string][]study.Point{}}}
 	r.observer = newObserver(s)
@@ -45,25 +65,42 @@ func (s *Setup) Run(seed uint64) (study.Result, error) {
 		r.began = s.WarmUp
 	}
 	r.end = r.began + cmp.Or(s.Duration, s.lastEvent()+patience*s.ProbeInterval)
+	r.traffic = newTraffic(r)
+	if r.kind = (swimKind{r}); s.Own() != nil {
+		r.kind = newOwnKind(r)
+	}
 	r.planSeries()
-	r.warmUp()
-	s.Apply(r.w.Network(), s.Members)
+	return r
+}
+
+// measure runs from time zero to the end.
+func (r *run) measure() {
+	r.Apply(r.w.Network(), r.Members)
 	r.reset()
+	r.measuring, r.w.Meter = true, r.traffic
+	r.traffic.tally.Take()
 	sent := r.w.Sent()
 	r.hinder(r.rng.Fork("anomalies"))
-	r.player = s.script.Play(study.Stage{Time: r.w.Timeline, Net: r.w.Network(), Hosts: s.Members, Do: r.do})
+	r.player = r.script.Play(study.Stage{Time: r.w.Timeline, Net: r.w.Network(), Hosts: r.Members, Do: r.do})
 	r.awaitRecovery()
-	if s.Duration > 0 {
+	if r.Duration > 0 {
 		r.runUntil(r.end)
 	} else if r.watched != nil {
 		r.await(func() bool { return !slices.ContainsFunc(r.watched, (*news).spreading) })
 	}
 	r.sumUp(r.w.Sent().Minus(sent))
 	r.sumUpNews()
-	if !s.is(joins) { // a mark for each member would hide the plot
+	r.traffic.sumUp()
+	r.kind.sumUp()
+	if !r.is(joins) { // a mark for each member would hide the plot
 		r.player.Report(&r.Result)
 	}
-	return r.Result, nil
+}
+
+// fail ends the run with its first error.
+func (r *run) fail(err error) {
+	r.err = cmp.Or(r.err, err)
+	r.w.Stop()
 }
 
 // warmUp forms the pool of the members that do not join later, and runs it until time zero.
@@ -78,10 +115,20 @@ func (r *run) warmUp() {
 		}
 		return
 	}
-	r.w.StartAcquainted(founders)
+	r.kind.found(founders)
+	r.planWarmUpUpdates()
 	r.runUntil(r.began) // not until it is at rest, so that all variants begin at the same time
-	if r.WarmUp < r.settling() {
+	if r.WarmUp < r.settling() && r.Own() == nil {
 		r.Warn("The measures include the start of the pool: raise warm-up to %v to leave it out.", r.settling())
+	}
+}
+
+// planWarmUpUpdates spreads them evenly, with as much time before the first and after the last.
+func (r *run) planWarmUpUpdates() {
+	host := r.firstUpdater()
+	for i := 1; i <= r.WarmUpUpdates && host >= 0 && r.WarmUp > 0; i++ {
+		r.w.At(r.WarmUp/time.Duration(r.WarmUpUpdates+1)*time.Duration(i), "event", virtual.NoHost,
+			func() { r.do(study.Update, host) })
 	}
 }
 
@@ -92,8 +139,6 @@ func (r *run) sumUp(sent pool.Traffic) {
 	r.Values["bytes"] = rate(sent.DatagramBytes + sent.StreamBytes)
 	r.Values["stay"] = r.stay()
 	r.Values["false-positives"], r.Values["false-positives-healthy"] = r.mistakes, r.healthyMistakes
-	all, failed := r.probes()
-	r.Values["failed-probes"] = 100 * failed / max(all, 1)
 	if r.Bandwidth > 0 {
 		r.Values["dropped"] = float64(r.w.Network().Dropped())
 	}
@@ -133,7 +178,7 @@ func logUniform(s study.Span, rng *prng.Rand) time.Duration {
 
 // await lets time pass until ok holds or the run ends, and tells whether it holds. Some time always passes.
 func (r *run) await(ok func() bool) bool {
-	for r.w.Now() < r.end {
+	for r.w.Now() < r.end && r.err == nil {
 		if r.runUntil(min(r.w.Now()+r.ProbeInterval/20, r.end)); ok() {
 			return true
 		}

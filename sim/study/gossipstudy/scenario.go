@@ -43,6 +43,22 @@ func (s *Setup) expand() (all study.Events) {
 // formed tells whether there is a pool before time zero.
 func (s *Setup) formed() bool { return len(s.script.Joining(s.Members)) < s.Members }
 
+// firstUpdater is the first of the pool's first members that has an update, or -1.
+func (s *Setup) firstUpdater() int {
+	joining := s.script.Joining(s.Members)
+	for _, e := range s.script {
+		if e.Verb != study.Update {
+			continue
+		}
+		for _, host := range e.Who.Hosts(s.Members, study.Roles{}) {
+			if !slices.Contains(joining, host) {
+				return host
+			}
+		}
+	}
+	return -1
+}
+
 // restarts tells whether a member comes back.
 func (s *Setup) restarts() bool {
 	return slices.ContainsFunc(s.script, func(e study.Event) bool {

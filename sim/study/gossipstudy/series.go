@@ -11,6 +11,8 @@ import (
 const (
 	// points is the number of steps of a series.
 	points = 20
+	// reachPoints is that number for the reach, which rises steeply.
+	reachPoints = 100
 	// maxViewPoints bounds those of the views, which are measured in each period to see members that flap.
 	maxViewPoints = 1000
 )
@@ -29,7 +31,7 @@ func (r *run) planSeries() {
 	if r.Duration == 0 {
 		return
 	}
-	if r.Coordinates && (r.is(rest) || r.Events != nil) {
+	if r.Own() == nil && r.Coordinates && (r.is(rest) || r.Events != nil) {
 		pairs := r.rng.Fork("pairs")
 		r.plan(0, points, r.Duration/points, func() {
 			r.Values["coordinate-error"] = r.net.medianError(r.w.Hosts, pairs)
@@ -38,6 +40,12 @@ func (r *run) planSeries() {
 	}
 	if r.script.Has(study.Join) {
 		r.plan(0, points, r.Duration/points, func() { r.record("group-size", r.stay()) })
+	}
+	if r.script.Has(study.Update) {
+		r.plan(0, reachPoints, r.Duration/reachPoints, func() {
+			reach, _ := meanOver(r.updates, (*news).share)
+			r.record("reach-over-time", reach)
+		})
 	}
 	r.planViews()
 }
@@ -93,7 +101,7 @@ func (r *run) viewSizes() (smallest, median, largest float64) {
 	var sizes []float64
 	for _, h := range r.w.Hosts {
 		if h.Up() {
-			sizes = append(sizes, float64(h.Pool.NumAlive()))
+			sizes = append(sizes, float64(r.kind.viewSize(h)))
 		}
 	}
 	if slices.Sort(sizes); sizes == nil {

@@ -18,15 +18,26 @@ const (
 	block, mute, lag                              = "block", "mute", "lag"
 )
 
+// tcp is a Transport.
+const tcp = "tcp"
+
+// The defaults of header-bytes are the headers of IPv4 with those of UDP, or of TCP.
+const udpHeaders, tcpHeaders = 28, 40
+
 // Setup has the settings of a run.
 type Setup struct {
+	study.Chosen
+	Transport string `options:"udp,tcp" about:"carries the protocol's messages; with tcp, header-bytes is 40 unless given"`
+
 	// A member changes its tags (update). Its machine vanishes (failure), or its process ends (kill). Nothing happens
 	// (rest). Members join one after the other (joins). The pool is cut into halves for a while (partition).
 	Scenario string `options:"update,failure,kill,rest,joins,partition" about:"what happens; see the measures"`
 	Events   study.Events
-	Members  int           `about:"size of the pool, with those that join; a run of 10,000 takes 6 GiB of memory"`
+	Members  int           `about:"size of the pool, with those that join; a run of SWIM with 10,000 takes 6 GiB of memory"`
 	Duration time.Duration `about:"how long to measure; 0: until all know, at most 300 periods; rest, joins, events: 60 after the last"`
 	WarmUp   time.Duration `about:"time before it, without loss, limit of bandwidth or slow members; 8 periods"`
+
+	WarmUpUpdates int `about:"unmeasured updates in the warm-up, by the first member that has one, such as to build a tree"`
 
 	JoinInterval time.Duration `about:"joins: time between two of them"`
 	Cut          time.Duration `about:"partition: how long it lasts"`
@@ -61,6 +72,9 @@ func (s *Setup) Resolve(given func(string) bool) error {
 	}
 	if !given("warm-up") {
 		s.WarmUp = s.settling()
+	}
+	if !given("header-bytes") && s.Transport == tcp && s.Own() != nil {
+		s.HeaderBytes = tcpHeaders
 	}
 	if !given("lag") && s.SlowBy == lag {
 		s.Lag = time.Second
@@ -115,6 +129,9 @@ func (s *Setup) validate(given func(string) bool) error {
 	need(max(s.SuspicionMult, s.SuspicionMaxMult, s.RetransmitMult, s.AwarenessMax) <= maxFactor,
 		"suspicion-mult, suspicion-max-mult, retransmit-mult and awareness-max may be at most %d", maxFactor)
 	need(s.GossipNodes <= maxMembers, "fanout may be at most %d", maxMembers)
+	need(s.WarmUpUpdates <= study.MaxEvents, "warm-up-updates may be at most %d", study.MaxEvents)
+	need(s.Own() == nil || !s.TakesTimeouts(),
+		"%s takes the timeouts of elections, which a pool does not have: give its Config settings of its own", s.Protocol)
 	need(s.Cut > 0, "cut must be positive")
 	need(s.ProbeInterval >= time.Millisecond && s.GossipInterval >= time.Millisecond &&
 		s.PushPullInterval >= time.Millisecond && s.ReconnectInterval >= time.Millisecond,

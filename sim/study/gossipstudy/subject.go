@@ -1,4 +1,5 @@
-// Package gossipstudy is the subject "gossip" of studies: a pool of real members in sim/pool, under timed events.
+// Package gossipstudy is the subject "gossip" of studies: a pool of real members in sim/pool, under timed events. The
+// members run SWIM, or a protocol of the user.
 //
 //	subject.go   the presets, and what settings and measures mean
 //	setup.go     the settings of a run, and their limits
@@ -8,6 +9,11 @@
 //	run.go       the steps of a run
 //	recovery.go  how long the pool takes to unite after a fault
 //	member.go    what events do to a member
+//	swim.go      the members of SWIM
+//	own.go       the members of another protocol
+//	own_node.go  the process of such a member
+//	view.go      what such a member believes
+//	traffic.go   the messages and bytes, by member and by type
 //	news.go      how long an update or a failure takes to be known
 //	series.go    the measures over time
 //	observer.go  what the members learn, and their mistakes
@@ -15,6 +21,7 @@
 package gossipstudy
 
 import (
+	"reflect"
 	"time"
 
 	"concord/internal/setting"
@@ -35,7 +42,9 @@ var Subject = &study.Subject{
 		preset("lifeguard-baseline", "what that paper calls SWIM: memberlist without Lifeguard", swim.LifeguardBaseline),
 	},
 	Names: setting.SWIM.Names,
+	Core:  reflect.TypeFor[swim.Config](),
 	Meanings: map[string]string{
+		"protocol":           "what the members run",
 		"probe-interval":     "the protocol period: each member probes one other in it",
 		"probe-timeout":      "wait for an ack before helpers are asked; half the period if only that is given",
 		"indirect-checks":    "helpers of an indirect probe, k of SWIM; 0: none. It does not change the fanout",
@@ -81,23 +90,23 @@ var Subject = &study.Subject{
 		rule(swim.Pauses, "a member that was paused abandons its probe and extends its suspicions"),
 		rule(swim.Damping, "one round trip moves a coordinate only a little; off: Vivaldi's figure 3"),
 	},
-	Measures: []study.Measure{
+	Measures: append([]study.Measure{
 		{Name: "dissemination", Unit: "s", About: "update: until all healthy members know"},
 		{Name: "dissemination-half", Unit: "s", About: "update: until half of them know"},
 		{Name: "detection", Unit: "s", About: "failure, crash, kill: until a healthy member first suspects or declares it"},
-		{Name: "detection-periods", About: "the same in whole periods, as SWIM's formula counts them"},
+		{Name: "detection-periods", About: "swim: the same in whole periods, as SWIM's formula counts them"},
 		{Name: "first-failed", Unit: "s", About: "failure, crash, kill: until a healthy member first declares it failed"},
 		{Name: "all-failed", Unit: "s", About: "failure, crash, kill: until all healthy members have"},
 		{Name: "recovery", Unit: "s", About: "from the last end of a fault until all healthy members list each other for good"},
 		{Name: "stay", Unit: "members", About: "running members that nobody ever declared failed"},
 		{Name: "false-positives", About: "times that any member declared a healthy one failed: FP of Lifeguard"},
 		{Name: "false-positives-healthy", About: "those at healthy members: FP- of Lifeguard"},
-		{Name: "failed-probes", Unit: "%", About: "of the probes that ended in an ack or a suspicion, those without an ack"},
+		{Name: "failed-probes", Unit: "%", About: "swim: of the probes that ended in an ack or a suspicion, those without an ack"},
 		{Name: "messages", Unit: "per member and s", About: "datagrams, and messages over TCP"},
 		{Name: "tcp-messages", Unit: "per member and s", About: "only those over TCP"},
-		{Name: "bytes", Unit: "per member and s", About: "their payload, and header-bytes for each"},
-		{Name: "coordinate-error", Unit: "%", About: "rest, events: median error of the estimated round trips, at the end"},
-		{Name: "coordinate-error-over-time", Unit: "%", About: "rest, events: the same during the run", OverTime: true},
+		{Name: "bytes", Unit: "per member and s", About: "those that are sent: their payload, and header-bytes for each"},
+		{Name: "coordinate-error", Unit: "%", About: "swim, rest, events: median error of the estimated round trips, at the end"},
+		{Name: "coordinate-error-over-time", Unit: "%", About: "swim, rest, events: the same during the run", OverTime: true},
 		{Name: "group-size", Unit: "members", About: "joins: running members that nobody has declared failed so far",
 			OverTime: true},
 		{Name: "dropped", Unit: "datagrams", About: "with a bandwidth: those that found the queue of a link full"},
@@ -109,7 +118,15 @@ var Subject = &study.Subject{
 			About: "the largest view of a running member", OverTime: true},
 		{Name: "view-size-mean", Unit: "members", Appended: true, About: "the mean of view-size from time zero on"},
 		{Name: "view-size-dip", Unit: "members", Appended: true, About: "the lowest view-size from time zero on"},
-	},
+		{Name: "reach", Unit: "%", Appended: true, About: "update: the other healthy members that it reaches; a mean over all updates"},
+		{Name: "reach-over-time", Unit: "%", Appended: true, OverTime: true, About: "with events or a duration: the same during the run"},
+		{Name: "delivery", Unit: "s", Appended: true, About: "update: the mean time that it takes to those members"},
+		{Name: "last-delivery", Unit: "s", Appended: true, About: "update: the time that it takes to the last of them"},
+		{Name: "detected", Unit: "%", Appended: true, About: "failure, crash, kill: the healthy members that declare it failed"},
+		{Name: "busiest-sender", Unit: "bytes per s", Appended: true, About: "the bytes of the member that sends the most"},
+		{Name: "busiest-receiver", Unit: "bytes per s", Appended: true, About: "the bytes of the member that receives the most"},
+		{Name: "busiest-second", Unit: "bytes", Appended: true, About: "the most that any member sends in one second"},
+	}, study.ByType("per member and s", "per member and s")...),
 }
 
 const unused = "refused: no scenario has user events, queries, departures or joins that time out"
@@ -121,9 +138,9 @@ func rule(r swim.Rules, about string) study.Rule {
 func preset(name, about string, config func() swim.Config) study.Preset {
 	const ms = time.Millisecond
 	return study.Preset{Name: name, About: about, New: func() study.Setup {
-		return &Setup{Scenario: update, Members: 64, JoinInterval: 2 * time.Second,
+		return &Setup{Chosen: study.Chosen{Protocol: "swim"}, Scenario: update, Members: 64, JoinInterval: 2 * time.Second,
 			Cut: time.Minute, SlowBy: block, Anomaly: study.Between(128*ms, 32*time.Second),
 			Respite: study.Between(ms, 16*time.Second),
-			Network: study.Network{Latency: study.Uniform(ms/2, 3*ms/2)}, Config: config()}
+			Network: study.Network{Latency: study.Uniform(ms/2, 3*ms/2), HeaderBytes: udpHeaders}, Config: config()}
 	}}
 }

@@ -20,6 +20,7 @@ type Group struct {
 	addrs   []protocol.Addr
 	places  map[protocol.Addr]int
 	shared  []protocol.Addr // the Env.Peers of a large group
+	common  map[string]any  // by the name that protocol.Common was given
 }
 
 // maxUnshared is the largest group in which each node gets Env.Peers of its own. Their memory grows with the square.
@@ -28,7 +29,8 @@ const maxUnshared = 128
 // NewGroup returns a group of so many nodes. Env.Peers has them in the order of their places, which regions and events
 // follow too.
 func NewGroup(nodes int, name func(place int) string, time Clock, network *study.Network, tally *Tally) *Group {
-	g := &Group{time: time, network: network, tally: tally, places: make(map[protocol.Addr]int, nodes)}
+	g := &Group{time: time, network: network, tally: tally, places: make(map[protocol.Addr]int, nodes),
+		common: map[string]any{}}
 	for place := range nodes {
 		g.addrs = append(g.addrs, protocol.Addr(name(place)))
 		g.places[g.addrs[place]] = place

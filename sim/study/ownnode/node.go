@@ -53,6 +53,7 @@ type Node struct {
 // life is what a crash loses.
 type life struct {
 	node               protocol.Node
+	rng                *prng.Rand
 	timer, nextWake    time.Duration
 	lastInput          time.Duration
 	inputsAtThatMoment int
@@ -92,7 +93,7 @@ func (n *Node) LosePower(at time.Duration) {
 // Start begins a life. Like each batch of inputs, it is followed by Flush.
 func (n *Node) Start(start protocol.Protocol, rng *prng.Rand) error {
 	n.finishSyncs(protocol.Never)
-	n.life = life{timer: protocol.Never, nextWake: protocol.Never}
+	n.life = life{rng: rng, timer: protocol.Never, nextWake: protocol.Never}
 	node, err := start(&protocol.Env{Host: n, Self: n.name(), Peers: n.group.peersOfNode(), Rand: rng, Log: quiet,
 		Files: n.files, Dir: memdisk.Dir})
 	if err != nil || node == nil {
@@ -207,6 +208,16 @@ func (n *Node) Region(peer protocol.Addr) string {
 		return n.group.network.RegionOf(place)
 	}
 	return ""
+}
+
+// Common implements protocol.Sharer.
+func (n *Node) Common(name string, build func(*prng.Rand) any) any {
+	value, built := n.group.common[name]
+	if !built {
+		value = build(n.rng.Fork("common " + name))
+		n.group.common[name] = value
+	}
+	return value
 }
 
 // Charge implements protocol.Charger, if the machine does.

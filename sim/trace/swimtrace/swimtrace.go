@@ -17,6 +17,9 @@ var swimTypes = map[swim.MessageType]string{
 	swim.MsgAnswer: "Answer", swim.MsgBuckets: "Buckets",
 }
 
+// TypeName names a type of message.
+func TypeName(t swim.MessageType) string { return cmp.Or(swimTypes[t], "unknown") }
+
 // Packet describes a packet with the claims that it carries.
 func Packet(p *swim.Packet) trace.Detail {
 	m := &p.Message
@@ -31,7 +34,7 @@ func Packet(p *swim.Packet) trace.Detail {
 		words = append(words, "event="+e.Name)
 	}
 	return trace.Detail{
-		Type: cmp.Or(swimTypes[m.Type], "unknown"), Text: strings.Join(words, " "),
+		Type: TypeName(m.Type), Text: strings.Join(words, " "),
 		Claims: claims(p.Updates), List: claims(m.Members),
 		Idle: len(words)+len(p.Queries) == 0 && (m.Type == swim.MsgPing || m.Type == swim.MsgAck),
 	}
