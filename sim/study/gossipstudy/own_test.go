@@ -135,6 +135,9 @@ func TestTheMeasuresOfAnOwnProtocol(t *testing.T) {
 		{"", "0s cut even/odd for 10s", want{"false-positives": 8 * 4, "view-size-dip": 4, "recovery": 0.55}},
 		{"", "0s crash n7 for 10s", want{"false-positives": 0, "recovery": 0.55}},
 		{"", "5s join n7", want{"false-positives": 0, "stay": 8, "view-size-dip": 7, "view-size-mean": (6*7 + 15*8) / 21.0}},
+		// All suspect n7 at 2.5 s, and give it up at 3.5 s. That is a mistake only if n7 runs by then.
+		{"timeout=11s", "10s join n7", want{"false-positives": 0, "stay": 8, "view-size-mean": (11*7 + 10*8) / 21.0}},
+		{"timeout=11s", "1s join n7; 0s cut n7>n0", want{"false-positives": 1, "stay": 7}},
 		// n0 sleeps from its first beat on. The others give it up, and it does the same as it wakes.
 		{"slow=1 anomaly=10s respite=1m", "none", want{"stay": 0, "false-positives": 7, "false-positives-healthy": 0}},
 
