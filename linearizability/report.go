@@ -30,6 +30,8 @@ type Report struct {
 
 	Undecided bool     // Verdict says only that a search was not finished
 	Notes     []string // what was assumed, and what was not checked
+	// Except names the responses that a good verdict does not cover, such as "reads of nil".
+	Except string
 	// Findings are the objects to show, in place of the keys of a History. Verdict has their errors.
 	Findings []Finding
 	// Trace, if set, is a diagram of the run's messages. It stands below the verdict, and is not escaped.

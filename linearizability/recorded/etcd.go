@@ -83,7 +83,8 @@ func readEtcdFolder(ctx context.Context, dir string) (*Recording, error) {
 		}
 	}
 	if len(e.ops) == 0 {
-		return nil, fmt.Errorf("%s has no client-N/operations.json: name a file, or the folder of a test of etcd", dir)
+		return nil, fmt.Errorf("%s has neither Jepsen's history.edn nor etcd's client-N/operations.json: "+
+			"name a file, or the folder of one run", dir)
 	}
 	return e.finish()
 }

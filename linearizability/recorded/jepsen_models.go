@@ -189,7 +189,7 @@ func (j *jepsenReader) onRegister(c *call, value form) (lin.Action, error) {
 			j.remark("Writes of nil with an unknown outcome are taken to write nil, not a value chosen later", c.end.source())
 		}
 		return write{f, value.String()}, nil
-	case c.outcome == lin.Done && value.isNil() && !j.JudgeNil:
+	case c.outcome == lin.Done && value.isNil() && j.LenientNil:
 		j.remark(nilRead, c.end.source())
 		return unjudged{f}, nil
 	}
@@ -243,7 +243,7 @@ func (j *jepsenReader) onText(c *call, value form) (lin.Action, error) {
 		return textOp{f, value.name()}, nil
 	case f != "get" || !value.isNil():
 		return nil, c.told().wrong(":value", "must be a string, not %s", brief(value.String()))
-	case c.outcome == lin.Done && !j.JudgeNil:
+	case c.outcome == lin.Done && j.LenientNil:
 		j.remark(nilRead, c.end.source())
 		return unjudged{f}, nil
 	}
@@ -264,7 +264,7 @@ func (j *jepsenReader) onRegisters(c *call, value form) (lin.Action, error) {
 		case f != "read" && f != "write" || v.open != 0:
 			return nil, c.told().unsupported(":value", "")
 		case f == "read" && c.outcome != lin.Done:
-		case f == "read" && v.isNil() && !j.JudgeNil:
+		case f == "read" && v.isNil() && j.LenientNil:
 			j.remark(nilRead, c.end.source())
 		default:
 			t.steps = append(t.steps, step{f == "write", key, v.String()})

@@ -58,11 +58,11 @@ func TestStrings(t *testing.T) {
 func TestMultiRegisters(t *testing.T) {
 	t.Parallel()
 	load := func(lines string) (*Recording, error) { return parse([]byte(paired(lines)), Options{Initial: "0"}) }
-	holdsUntilChanged(t, load, `0 ok txn [[:read :x 0] [:read :y nil]]
+	holdsUntilChanged(t, load, `0 ok txn [[:read :x 0] [:read :y 0]]
 		1 info txn [[:write :x 1] [:write :y 1]]
 		0 ok txn [[:read :x 1] [:read :y 1] [:write :y 2] [:read :y 2]]`,
 		change{"[:read :y 1]", "[:read :y 0]", "line 3"}, change{"[:read :y 2]", "[:read :y 1]", "line 3"},
-		change{"[:read :x 0]", "[:read :x 1]", "line 1"})
+		change{"[:read :x 0]", "[:read :x 1]", "line 1"}, change{"[:read :y 0]", "[:read :y nil]", "line 1"})
 	r, err := pairs("0 ok txn [[:read :x 0]]")
 	require.NoError(t, err)
 	require.ErrorContains(t, verdict(t, t.Context(), r), "set -initial=0")

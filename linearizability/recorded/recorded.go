@@ -38,14 +38,17 @@ type Options struct {
 	// Initial is the first value of each register or counter, in EDN. If it is empty, a register starts as nil, and a
 	// counter at 0.
 	Initial string
-	// JudgeNil makes a read of nil mean that the register was empty. By default such a read is not checked, as in
-	// Jepsen.
+	// LenientNil lets a read of nil match any state, as Jepsen does. That hides a store's loss of its data. By default
+	// such a read means that the register was empty.
+	LenientNil bool
+	// Deprecated: JudgeNil has no effect, because reads of nil are judged unless LenientNil is set.
 	JudgeNil bool
 }
 
 const maxTime = 1 << 60 // nanoseconds, 36 years
 
-// Load reads a file, or the folder of one of etcd's robustness tests. It detects the format from the content.
+// Load reads a file, the folder of a Jepsen run, or the folder of one of etcd's robustness tests. It detects the format
+// from the content.
 func Load(path string, o Options) (*Recording, error) {
 	return LoadContext(context.Background(), path, o)
 }
@@ -54,7 +57,7 @@ func Load(path string, o Options) (*Recording, error) {
 // file's text in memory.
 func LoadContext(ctx context.Context, path string, o Options) (r *Recording, err error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return o.finish(readEtcdFolder(ctx, path))
+		return loadFolder(ctx, path, o)
 	}
 	if err := partOfEtcdFolder(path); err != nil {
 		return nil, err
@@ -110,7 +113,7 @@ func (o Options) finish(r *Recording, err error) (*Recording, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case o != Options{} && !slices.Contains([]string{jepsenEDN, jepsenJSON, jepsenLog}, r.Format):
+	case (o.Initial != "" || o.LenientNil) && !slices.Contains([]string{jepsenEDN, jepsenJSON, jepsenLog}, r.Format):
 		return nil, fmt.Errorf("a first value and the meaning of nil are options for Jepsen's EDN, JSON and logs, "+
 			"but this is %s", r.Format)
 	case len(r.Objects) == 0:

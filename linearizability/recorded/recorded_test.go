@@ -168,9 +168,9 @@ func paired(lines string) string {
 func TestJepsen(t *testing.T) {
 	t.Parallel()
 	holdsUntilChanged(t, pairs,
-		"0 ok write 1\n1 fail cas [1 9]\n2 info cas [1 2]\n0 ok read 1\n0 ok read nil\n3 ok read 2",
+		"0 ok write 1\n1 fail cas [1 9]\n2 info cas [1 2]\n0 ok read 1\n4 ok read 1\n3 ok read 2",
 		change{"3 ok read 2", "3 ok read 9", "line 6"}, change{"2 info", "2 fail", "line 6"},
-		change{"2 info", "2 ok", "line 4"})
+		change{"2 info", "2 ok", "line 4"}, change{"4 ok read 1", "4 ok read nil", "line 5"})
 	holdsUntilChanged(t, pairs, "0 ok write [:a 1]\n0 ok write [:b 2]\n0 ok cas [:a [1 3]]\n0 ok read [:b 2]",
 		change{"[:a [1 3]]", "[:b [1 3]]", "line 3"}, change{"read [:b 2]", "read [:a 2]", "line 4"})
 	holdsUntilChanged(t, pairs, "0 ok read 0\n0 ok add 2\n1 info add 5\n0 ok read 2\n0 ok read 7",
@@ -196,14 +196,14 @@ func TestWhatJepsenPrints(t *testing.T) {
 		{:time 80, :type :invoke, :process 3, :f :write, :value 3}
 	`
 	for _, text := range []string{events, "; a vector\n[" + events + "]", "(" + events + ")"} {
-		for o, holds := range map[Options]bool{{}: false, {Initial: "7"}: true, {Initial: "7", JudgeNil: true}: false} {
+		for o, holds := range map[Options]bool{{}: false, {Initial: "7"}: false, {Initial: "7", LenientNil: true}: true} {
 			r, err := parse([]byte(text), o)
 			require.NoError(t, err)
 			require.Equal(t, holds, verdict(t, t.Context(), r) == nil, "%v", o)
 			require.Equal(t, []time.Duration{20, 50}, []time.Duration{r.Spans[0].Start, r.Spans[0].End})
 			notes := strings.Join(r.Notes, "\n")
 			require.Contains(t, notes, "Operations that never end have an unknown outcome (1, first at line")
-			require.Equal(t, !o.JudgeNil, strings.Contains(notes, nilRead))
+			require.Equal(t, o.LenientNil, strings.Contains(notes, nilRead))
 		}
 	}
 }

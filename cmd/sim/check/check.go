@@ -25,7 +25,8 @@ const usage = `Usage: sim check [options] HISTORY
        sim check -compare [options] FOLDER
 
   Decides whether a recorded history is linearizable, and writes a report. HISTORY is a file in Concord's JSON, in
-  Jepsen's EDN, JSON or log format, or the directory of one of etcd's robustness tests. See docs/reports.md.
+  Jepsen's EDN, JSON or log format, or the directory of a Jepsen run or of one of etcd's robustness tests. See
+  docs/reports.md.
 
       $ go run ./cmd/sim check linearizability/recorded/testdata/stale-read.json
 
@@ -82,8 +83,10 @@ func parse(args []string) (options, error) {
 	fs.Uint64Var(&o.memory, "memory", 2048, "memory limit, in MiB; the operations themselves may take a third")
 	fs.BoolVar(&o.compare, "compare", false, "compare with plain Porcupine; -timeout is for each history and checker")
 	fs.StringVar(&o.Initial, "initial", "", "Jepsen: the initial value of registers and counters (empty: nil and 0)")
-	fs.BoolVar(&o.JudgeNil, "judge-nil", false, "Jepsen: a read of nil means that the register was empty")
+	fs.BoolVar(&o.LenientNil, "lenient-nil", false, "Jepsen: a read of nil matches any state, which hides lost data")
+	judgeNil := fs.Bool("judge-nil", true, "Jepsen: a read of nil means that the register was empty")
 	paths, err := arguments.ParseWords(fs, usage, args)
+	o.LenientNil = o.LenientNil || !*judgeNil
 	switch {
 	case err != nil:
 		return o, err
@@ -91,6 +94,8 @@ func parse(args []string) (options, error) {
 		err = fmt.Errorf("name one history, not %d", len(paths))
 	case o.timeout <= 0 || o.memory == 0:
 		err = errors.New("-timeout and -memory must be positive")
+	case o.LenientNil && *judgeNil && arguments.Given(fs, "judge-nil"):
+		err = errors.New("choose one of -judge-nil and -lenient-nil")
 	default:
 		o.path = paths[0]
 	}
@@ -101,7 +106,8 @@ func parse(args []string) (options, error) {
 		path, _ := filepath.Abs(o.path)
 		o.html = "check-" + strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)) + ".html"
 	}
-	if err == nil && sameFile(o.path, o.html) {
+	inFolder := filepath.Ext(o.html) != ".html" && sameFile(filepath.Join(o.path, filepath.Base(o.html)), o.html)
+	if err == nil && (sameFile(o.path, o.html) || inFolder) {
 		err = errors.New("-html names the history, which the report would replace")
 	}
 	return o, arguments.Check(fs, err)
@@ -160,7 +166,11 @@ func (o options) page(r *recorded.Recording, findings []lin.Finding) *lin.Report
 		listed = append(listed[:maxListed], fmt.Errorf("in total, %d objects are violated and %d undecided",
 			len(wrong), len(open)))
 	}
-	return &lin.Report{Title: "History " + filepath.Base(o.path), Verdict: errors.Join(listed...),
+	except := ""
+	if o.LenientNil {
+		except = "reads of nil"
+	}
+	return &lin.Report{Title: "History " + filepath.Base(o.path), Verdict: errors.Join(listed...), Except: except,
 		Undecided: len(wrong) == 0 && len(open) > 0, Findings: findings, Spans: r.Spans, Notes: r.Notes,
 		Promise: "each operation takes effect at one moment between its request and its response (Herlihy and Wing, 1990).",
 		Replay:  "go run ./cmd/sim check " + escape.Shell(o.args...),
@@ -180,6 +190,9 @@ func tell(out io.Writer, page *lin.Report) int {
 	}
 	code := exitViolated
 	switch {
+	case page.Verdict == nil && page.Except != "":
+		say(out, "Linearizable, except for %s: a single copy of the data could have produced the other responses.", page.Except)
+		return exitHolds
 	case page.Verdict == nil:
 		say(out, "Linearizable: a single copy of the data could have produced every response.")
 		return exitHolds

@@ -79,6 +79,46 @@ func checked(t *testing.T, name, history string, flags ...string) (out string, e
 	return b.String(), err
 }
 
+func TestAReadOfNilIsJudgedUnlessAFlagSaysOtherwise(t *testing.T) {
+	const history = "{:process 0 :type :invoke :f %[1]s :value %[2]s}\n{:process 0 :type :ok :f %[1]s :value %[2]s}\n"
+	for model, c := range map[string]struct{ write, written, read, found string }{
+		"register":         {":write", "3", ":read", "nil"},
+		"independent keys": {":write", "[:k 3]", ":read", "[:k nil]"},
+		"strings":          {":put", `"x"`, ":get", "nil"},
+		"multi-register":   {":txn", "[[:write :x 3]]", ":txn", "[[:read :x nil]]"},
+	} {
+		write, read := fmt.Sprintf(history, c.write, c.written), fmt.Sprintf(history, c.read, c.found)
+		for flag, want := range map[string]string{"-timeout=1m": "Not linearizable", "-judge-nil": "Not linearizable",
+			"-lenient-nil": "Linearizable, except for reads of nil", "-judge-nil=false": "Linearizable, except"} {
+			out, err := checked(t, "lost.edn", write+read, flag)
+			require.NoError(t, err)
+			require.Contains(t, out, want, "%s with %s", model, flag)
+		}
+		out, err := checked(t, "empty.edn", read+write)
+		require.NoError(t, err)
+		require.Contains(t, out, "every response", model)
+	}
+	require.Equal(t, exitBadInput, Main([]string{"-judge-nil", "-lenient-nil", sample}))
+}
+
+func TestTheFolderOfAJepsenRun(t *testing.T) {
+	dir := t.TempDir()
+	for _, f := range []struct{ name, text, says string }{ // each file takes precedence over those before
+		{"jepsen.log", "0 :invoke :write 1\n0 :ok :write 1", "Linearizable"},
+		{"history.txt", "0 :invoke :read nil\n0 :ok :read 1", "Not linearizable"},
+		{"history.edn", "{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value nil}", "Linearizable"},
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, f.name), []byte(f.text), 0o600))
+		o, err := parse([]string{dir, "-html", filepath.Join(dir, "report.html")})
+		require.NoError(t, err)
+		var out strings.Builder
+		_, err = o.run(&out)
+		require.NoError(t, err)
+		require.Contains(t, out.String(), "only "+f.name+" is read.\n"+f.says)
+	}
+	require.Equal(t, exitBadInput, Main([]string{dir, "-html", filepath.Join(dir, "history.edn")}))
+}
+
 func TestTextCannotControlTheTerminal(t *testing.T) {
 	out, err := checked(t, "a\x1b[1m", `{"client": 1, "op": "get", "key": "k\u001b[2J\nLinearizable", "value": "\u009b",`+
 		`"call": 0, "return": 1}`)
