@@ -46,7 +46,7 @@ func (t *tracer) noteClock(h *host) {
 func (t *tracer) start(h *host) {
 	if t != nil {
 		replaced := t.disks[h] != nil && t.disks[h] != h.disk
-		t.disks[h] = h.disk
+		t.disks[h], h.afterInput = h.disk, func() { t.state(h) }
 		t.Append(t.w.time.Now(), trace.Event{Kind: trace.Start, Node: string(h.env.Self), NewDisk: replaced})
 		t.noteClock(h)
 	}
@@ -95,11 +95,19 @@ func (t *tracer) settle(h *host, synced bool) {
 	if t == nil {
 		return
 	}
-	if s := h.state(); s != nil {
-		t.State(t.w.time.Now(), string(h.env.Self), *s)
-	}
-	if synced {
+	if t.state(h); synced {
 		t.add(h, trace.Sync, "")
+	}
+}
+
+// state follows each input, so that no reader has to guess which input has made a change. A server that a fault has
+// stopped within a step shows its state before its crash, because it may have sent what rests on that state.
+func (t *tracer) state(h *host) {
+	if _, replicates := h.node.(inspected); h.node == nil || !h.alive() && !replicates {
+		return
+	}
+	if s := h.subject.status(&h.process); s != nil {
+		t.State(t.w.time.Now(), string(h.env.Self), *s)
 	}
 }
 

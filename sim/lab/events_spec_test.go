@@ -11,11 +11,33 @@ import (
 	tracejudge "concord/sim/trace/judge"
 )
 
-// The lab records a state only after several inputs, and nothing of a server's settings.
+// The lab records nothing of a server's settings.
 func TestEventsOfAMachinePassTheJudge(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(tier.Size(3, 200)) {
 		requireJudgePasses(t, storeEvents(t, seed), seed)
+	}
+}
+
+// The judge would have to guess if a write showed only after a later input, or not at all because of a crash.
+func TestAnAcknowledgedWriteShowsInTheSameStep(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(tier.Size(4, 200)) {
+		durable, acknowledged := map[string]uint64{}, map[string]uint64{}
+		for at, e := range storeEvents(t, seed) {
+			switch e.Kind {
+			case trace.State:
+				if durable[e.Node] = e.Status.Durable; e.Status.Durable >= acknowledged[e.Node] {
+					delete(acknowledged, e.Node)
+				}
+			case trace.Send:
+				if e.Type == "AppendReply" && !*e.Reject && *e.Match > durable[e.Node] {
+					acknowledged[e.Node] = *e.Match
+				}
+			case trace.Deliver, trace.Timer, trace.Sync, trace.Crash:
+				require.NotContains(t, acknowledged, e.Node, "seed %d, event %d", seed, at)
+			}
+		}
 	}
 }
 

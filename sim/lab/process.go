@@ -31,6 +31,8 @@ type process struct {
 	clients  []*client
 	finished []*client // whose records the host has not taken yet
 	queue    []func()
+
+	afterInput func() // nil: nobody watches the single inputs of a run
 }
 
 func newProcess(s subject, self protocol.Addr, peers []protocol.Addr) process {
@@ -70,7 +72,9 @@ func (p *process) inputs(inputs ...func()) {
 		run := p.queue
 		p.queue = nil
 		for i := 0; i < len(run) && p.alive(); i++ {
-			run[i]()
+			if run[i](); p.afterInput != nil {
+				p.afterInput()
+			}
 		}
 		if f, ok := p.node.(protocol.Flusher); ok && p.alive() {
 			f.Flush()
