@@ -38,7 +38,9 @@ type recording struct {
 func NewRecordedStage(w Describer, r *trace.Recorder) *Stage {
 	s := NewStage(w)
 	s.recording = &recording{Recorder: r, world: w}
-	s.recording.states(s)
+	for i, m := range s.Machines {
+		s.recording.state(s.names[i], m)
+	}
 	return s
 }
 
@@ -47,9 +49,56 @@ var commandKinds = map[string]trace.Kind{
 	"wake": trace.Timer, "run": trace.Timer, "timer": trace.Timer, "crash": trace.Crash, "start": trace.Start,
 }
 
+// give gives a machine an input, and records the step, also if it ends in a violation. The whole step gets the time at
+// which it ends, because a viewer takes events of different times for different steps.
+func (r *recording) give(name string, m Machine, in input) (sent []Message) {
+	if r == nil {
+		return in.give(m)
+	}
+	first := len(r.Events())
+	r.input(name, m, in)
+	defer func() {
+		r.state(name, m)
+		r.sent(sent)
+		for i := range r.Events()[first:] {
+			r.Events()[first+i].Time = r.now
+		}
+	}()
+	return in.give(m)
+}
+
+// watch returns a machine whose steps are recorded, for a Healer.
+func (r *recording) watch(name string, m Machine) Machine {
+	if r == nil {
+		return m
+	}
+	return watched{m, r, name}
+}
+
+type watched struct {
+	Machine
+	recording *recording
+	name      string
+}
+
+func (w watched) Command(line string) []Message {
+	return w.recording.give(w.name, w.Machine, input{command: line})
+}
+
+func (w watched) Receive(m Message) []Message {
+	return w.recording.give(w.name, w.Machine, input{message: m})
+}
+
+// Own returns the machine that World.Start has made, for one that a Healer has got.
+func Own(m Machine) Machine {
+	if w, ok := m.(watched); ok {
+		return w.Machine
+	}
+	return m
+}
+
 func (r *recording) input(name string, m Machine, in input) {
 	switch {
-	case r == nil:
 	case in.command != "":
 		kind, text := commandKinds[strings.Fields(in.command)[0]], ""
 		if kind == "" {
@@ -68,7 +117,7 @@ func (r *recording) input(name string, m Machine, in input) {
 
 // sent gives the messages their IDs.
 func (r *recording) sent(messages []Message) {
-	for i := 0; r != nil && i < len(messages); i++ {
+	for i := range messages {
 		m := &messages[i]
 		m.id = r.Send(r.now, m.From, m.To, r.world.Describe(*m))
 	}
@@ -81,9 +130,6 @@ func (r *recording) dropped(messages []Message) {
 }
 
 func (r *recording) state(name string, m Machine) {
-	if r == nil {
-		return
-	}
 	o := r.world.Observe(m)
 	if r.last == trace.Crash && o.Deaf == "" { // in this world a machine restarts at once
 		r.Add(r.now, trace.Start, name, "")
@@ -94,16 +140,9 @@ func (r *recording) state(name string, m Machine) {
 	}
 }
 
-func (r *recording) states(s *Stage) {
-	for i, m := range s.Machines {
-		r.state(s.names[i], m)
-	}
-}
-
-// outcome records a violation. A Healer has run the machines on by then, so it also records where they have got.
-func (r *recording) outcome(s *Stage, err error) {
+// outcome records a violation.
+func (r *recording) outcome(err error) {
 	if v, violated := err.(Violation); violated && r != nil {
-		r.states(s)
 		r.Violation(r.now, string(v))
 	}
 }

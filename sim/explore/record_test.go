@@ -69,6 +69,24 @@ func TestWrongStepNamesItsRule(t *testing.T) {
 	require.Equal(t, []string{"a", "commit-own-term", "paper 5.4.2"}, []string{v.Node, v.Rule, v.Section})
 }
 
+// The violation shows only while the pool heals, after the script.
+func TestTheStepsOfAHealingPoolAreRecorded(t *testing.T) {
+	t.Parallel()
+	const script = "@pool suspicion=1\n@join b a\n@join c a\n@settle\ndrop\nsuspect a b\ncheck\n----\n"
+	var r trace.Recorder
+	swimworld.Record(script, &r)
+	requireInOrder(t, lines(r.Events()), "note a suspect a b", "timer a", "deliver a->b", "state b  0 [] 0 map[b:alive 2",
+		"deliver b->a", "violation  Convergence")
+	var input trace.Event
+	for _, e := range r.Events()[4:] { // the first states are those of the four members at their start
+		if e.Kind != trace.State && e.Kind != trace.Send {
+			input = e
+		} else {
+			require.Equal(t, []any{input.Node, input.Time}, []any{e.Node, e.Time}, "%+v has no cause", e)
+		}
+	}
+}
+
 func TestSwimEvents(t *testing.T) {
 	t.Parallel()
 	const script = "@pool suspicion=1\n@join b a\n@settle\ncrash c\njoin d c\nsettle\nsuspect a b\nwake a\n" +

@@ -73,8 +73,8 @@ func (s *Stage) Views() (views []any) {
 
 // Check returns the Violation of the present state. If the world is a Healer, the machines are used up.
 func (s *Stage) Check() error {
-	err := check(s.world, s.Views(), func(i int) Machine { return s.Machines[i] })
-	s.recording.outcome(s, err)
+	err := check(s.world, s.Views(), func(i int) Machine { return s.recording.watch(s.names[i], s.Machines[i]) })
+	s.recording.outcome(err)
 	return err
 }
 
@@ -96,7 +96,7 @@ func check(w World, views []any, machine func(int) Machine) (err error) {
 
 // Play plays a script. It fails if a machine panics, or if a message to deliver is not there.
 func (s *Stage) Play(script string) (err error) {
-	defer func() { s.recording.outcome(s, err) }()
+	defer func() { s.recording.outcome(err) }()
 	defer catch(&err)
 	for _, line := range Lines(script) {
 		words := strings.Fields(line)
@@ -145,12 +145,7 @@ func (s *Stage) give(machine int, in input) {
 		s.Delivering(in.message)
 	}
 	s.inputs[machine] = append(s.inputs[machine], in)
-	name, m := s.names[machine], s.Machines[machine]
-	s.recording.input(name, m, in)
-	sent := in.give(m)
-	s.recording.state(name, m)
-	s.recording.sent(sent)
-	s.Network = append(s.Network, sent...)
+	s.Network = append(s.Network, s.recording.give(s.names[machine], s.Machines[machine], in)...)
 }
 
 // handle delivers or drops those of the messages on the way that the options choose.

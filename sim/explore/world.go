@@ -68,7 +68,8 @@ type Gauge interface {
 
 // Healer is a World that must get well from each state in which no message is on its way.
 type Healer interface {
-	// Heal runs the machines without faults, and tells what is still wrong in the end.
+	// Heal runs the machines without faults, and tells what is still wrong in the end. In a Describer it must change
+	// them only through Command and Receive, which record the steps, and needs Own to look into one.
 	Heal(machines []Machine) error
 }
 

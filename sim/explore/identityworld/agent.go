@@ -50,7 +50,7 @@ func (a *agent) start() {
 	}
 	var err error
 	if a.core, err = identity.New(cfg, saved, logged, a, a.now); (err != nil) != a.fenced {
-		panic(fmt.Sprintf("Fencing Lasts: %s starts with the error %v", a.name, err))
+		panic(explore.Violation(fmt.Sprintf("Fencing Lasts: %s starts with the error %v", a.name, err)))
 	}
 	if a.leaderLost, a.lastLed, a.lastHeard = long, long, long; a.core != nil {
 		a.core.Named = a.world.retryJoin
@@ -182,21 +182,21 @@ func (a *agent) Moved(clusterid.ID, identity.Server, string) {
 	w := a.world
 	switch {
 	case a.name != client || !w.follows:
-		panic("No Stranger: " + a.name + " moves to a cluster that does not replace its own")
+		panic(explore.Violation("No Stranger: " + a.name + " moves to a cluster that does not replace its own"))
 	case a.moves > 1:
-		panic("No Way Back: the client agent moves twice")
+		panic(explore.Violation("No Way Back: the client agent moves twice"))
 	case w.edited:
 	case a.now-a.lastLed < identity.AskTimeout || !w.recovered() && a.now-a.lastHeard < identity.Patience:
-		panic("Stays While It Works: the client agent leaves a cluster that has just responded")
+		panic(explore.Violation("Stays While It Works: the client agent leaves a cluster that has just responded"))
 	}
 }
 
 func (a *agent) Stop(error, identity.Server) {
 	switch {
 	case a.name == successor || !a.world.recovered():
-		panic("Only a Recovery Fences: " + a.name + " stops")
+		panic(explore.Violation("Only a Recovery Fences: " + a.name + " stops"))
 	case a.ledBeside || a.Leaderless() < identity.Patience || a.now-a.lastLed < identity.AskTimeout:
-		panic("No Leader Yields: " + a.name + " stops, although its cluster has a leader, or had one beside the other")
+		panic(explore.Violation("No Leader Yields: " + a.name + " stops, although its cluster has a leader, or had one beside the other"))
 	}
 	a.fenced = true
 }

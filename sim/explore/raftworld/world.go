@@ -89,7 +89,7 @@ func (w *world) Start(name string) explore.Machine {
 func (s *server) Command(line string) []explore.Message {
 	out := s.in.Exec(line)
 	if _, violation, found := strings.Cut(out, explore.Violated); found || strings.HasPrefix(out, "unknown") {
-		panic(strings.TrimSpace(cmp.Or(violation, out)))
+		panic(explore.Violation(strings.TrimSpace(cmp.Or(violation, out))))
 	}
 	return s.sent()
 }

@@ -11,7 +11,7 @@ import (
 	"concord/swim"
 )
 
-func violated(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+func violated(format string, args ...any) { panic(fmt.Errorf(format, args...)) }
 
 // misjudged ends a step that the specification refuses.
 func misjudged(v *spec.Violation) { panic(fmt.Errorf("specification: %w", v)) }
@@ -115,20 +115,26 @@ const (
 func (w world) Heal(machines []explore.Machine) (err error) {
 	var members [size]*member
 	for i := range members {
-		members[i] = machines[i].(*member)
-		members[i].cut = false
+		if members[i] = explore.Own(machines[i]).(*member); members[i].cut {
+			machines[i].Command("mend " + names[i])
+			members[i].cut = false // one that is down takes no command
+		}
 	}
+	run := "run " + healStep.String()
 	for passed := healStep; passed <= healTime; passed += healStep {
 		var network []explore.Message
-		for _, m := range members {
-			m.run(healStep)
-			network = append(network, m.sent()...)
+		for i, m := range members {
+			if m.view.up {
+				network = append(network, machines[i].Command(run)...)
+			} else {
+				m.now += healStep // for a stranger at its address
+			}
 		}
 		for i := 0; i < len(network); i++ {
 			if i > 10_000 {
 				return fmt.Errorf("Convergence: the members answer each other without end")
 			}
-			network = append(network, members[slices.Index(names, network[i].To)].Receive(network[i])...)
+			network = append(network, machines[slices.Index(names, network[i].To)].Receive(network[i])...)
 		}
 		if passed < settleTime {
 			continue
