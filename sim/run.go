@@ -25,6 +25,8 @@ type Report struct {
 	Begun   []string // operations, as Options.Operations names them
 	Failure *Failure
 	Events  []trace.Event // nil before Record
+
+	drawn *Failure // Failure, with the names that Events has for the servers
 }
 
 // Err returns the failure as an error, nil if every property held.

@@ -172,17 +172,21 @@ func (t *tracer) operation(h *Host, op *lin.Op) {
 	}
 }
 
+// withLanes replaces the IDs of servers in a text by the names of their lanes.
+func (t *tracer) withLanes(text string) string {
+	for id, name := range t.servers {
+		text = strings.ReplaceAll(text, string(id), name)
+	}
+	return text
+}
+
 // finish returns the events with the failure, if any. A history is checked at the end of the run, but its violation
 // stands behind the last of the operations in conflict.
 func (t *tracer) finish(f *Failure) []trace.Event {
 	if f == nil {
 		return t.Events()
 	}
-	text := f.Invariant + ": " + f.Message
-	for id, name := range t.servers {
-		text = strings.ReplaceAll(text, string(id), name)
-	}
-	v := trace.ViolationOf(text, f)
+	v := trace.ViolationOf(f.Invariant+": "+t.withLanes(f.Message), f)
 	v.Time = f.At
 	events, at := t.Events(), len(t.Events())
 	var conflict *lin.Violation

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"concord/internal/text/escape"
+	"concord/sim/replay"
 
 	"concord/raft"
 	"concord/swim"
@@ -232,10 +233,12 @@ func (o Options) Replay() string {
 	drawn.Set, drawn.Without = o.Set, o.Without
 	switch {
 	case o.File != "":
-		return "go run ./cmd/sim -repro=" + escape.Shell(o.File)
+		return replay.Command("sim", "-repro="+escape.Shell(o.File))
 	case err != nil || !reflect.DeepEqual(o, drawn):
 		data, _ := json.Marshal(Repro{Options: o, Runs: 1}) // all its types can be written
-		return fmt.Sprintf("echo %s | go run ./cmd/sim -repro=/dev/stdin", escape.Shell(string(data)))
+		return fmt.Sprintf("echo %s | %s", escape.Shell(string(data)), replay.Command("sim", "-repro=/dev/stdin"))
+	case replay.Altered():
+		return replay.Command("sim", fmt.Sprintf("-preset=%s -seed=%d%s", o.Preset, o.Seed, o.Variant().Flags()))
 	case o.Preset == "swarm":
 		return fmt.Sprintf("go test ./sim -seed=%d%s", o.Seed, o.Variant().Flags())
 	}

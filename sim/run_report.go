@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -24,7 +25,10 @@ func (r *Report) Record() error {
 		return fmt.Errorf("seed %d is not deterministic: its hash was %s, and is %s when it is repeated",
 			r.Options.Seed, r.Hash, again.Hash)
 	}
-	r.Events = w.tracer.finish(again.Failure)
+	if r.Events = w.tracer.finish(again.Failure); r.Failure != nil {
+		r.drawn = new(*r.Failure)
+		r.drawn.Message = w.tracer.withLanes(r.Failure.Message)
+	}
 	return nil
 }
 
@@ -57,13 +61,13 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	for _, kind := range slices.Sorted(maps.Keys(s.Coverage)) {
 		facts = append(facts, [2]string{kind, fmt.Sprint(s.Coverage[kind])})
 	}
-	page := lin.Report{Title: fmt.Sprintf("Concord simulator, seed %d", r.Options.Seed), Verdict: r.Err(), History: r.History, Spans: r.Spans, Facts: facts,
+	page := lin.Report{Title: fmt.Sprintf("Concord simulator, seed %d", r.Options.Seed), History: r.History, Spans: r.Spans, Facts: facts,
 		Replay: r.Options.Replay(), Trace: diagram}
 	for line := range strings.Lines(r.Options.Variant().Summary("") + r.Exercised("")) {
 		page.Notes = append(page.Notes, strings.TrimSpace(line))
 	}
 	if r.Failure != nil {
-		page.Promise = r.Failure.Promise()
+		page.Verdict, page.Promise = cmp.Or(r.drawn, r.Failure), r.Failure.Promise()
 	}
 	return page.WriteHTML(w)
 }

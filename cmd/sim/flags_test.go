@@ -218,6 +218,7 @@ func TestBadFlags(t *testing.T) {
 		"-html=.":                    "-html needs a file",
 		"-duration=-1s":              "must not be negative",
 		"-from=18446744073709551615": "-from plus -seeds",
+		"mutants -- -seed=1":         "need one bug",
 		"mutants -seeds=0":           "must be positive",
 	} {
 		code, printed := call(t, strings.Fields(args)...)

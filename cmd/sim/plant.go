@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"runtime"
 	"slices"
@@ -20,6 +21,7 @@ import (
 )
 
 const plantUsage = `Usage: sim mutants [options]
+       sim mutants -only=NAME -- ARGUMENTS
 
   Builds the simulator with known bugs, activates one at a time and looks for a seed that finds it, beginning with the one
   in sim/mutants/testdata/found.txt. The seed must trigger the checker that this file names, and must pass without the
@@ -27,6 +29,11 @@ const plantUsage = `Usage: sim mutants [options]
 
       $ go run ./cmd/sim mutants -only=ack-before-disk,nobody-helps -html=reports
       $ go run ./cmd/sim mutants -list
+
+  With arguments after --, it runs the simulator with these arguments and one bug, and exits as the simulator does. A
+  report has such a command, which repeats its run.
+
+      $ go run ./cmd/sim mutants -only=ack-before-disk -- walk -seed=1 -html=report.html
 
   -check only replays the stored seeds, traces and verdicts, and exits with 1 if one no longer finds its bug. Most seeds
   go stale when nodes change their behaviour. -update replaces those, and exits with 1 if it loses a bug.
@@ -63,7 +70,8 @@ type planter struct {
 	only, write         string
 	list, check, update bool
 	explore, judge      bool
-	workers             int // mutants at once
+	workers             int      // mutants at once
+	passed              []string // the arguments after --, for the program with the bug
 
 	mu       sync.Mutex
 	record   mutants.Record
@@ -77,6 +85,9 @@ type planter struct {
 func plant(bugs []mutants.Mutant, args []string) int {
 	p := &planter{bugs: bugs, Harness: mutants.Harness{Root: "."}}
 	fs := p.define()
+	if at := slices.Index(args, "--"); at >= 0 && at+1 < len(args) {
+		args, p.passed = args[:at], args[at+1:]
+	}
 	if err := arguments.Parse(fs, plantUsage, args); err != nil {
 		return arguments.Code(err)
 	}
@@ -98,6 +109,9 @@ func plant(bugs []mutants.Mutant, args []string) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+	if p.passed != nil {
+		return p.pass(ctx)
+	}
 	switch found, err := p.run(ctx); {
 	case ctx.Err() != nil:
 		return 2
@@ -131,6 +145,10 @@ func (p *planter) checkFlags(fs *flag.FlagSet) error {
 	switch {
 	case p.Seeds < 1 || p.Parallel < 1 || p.Duration <= 0:
 		return errors.New("-seeds, -parallel and -duration must be positive")
+	case p.passed != nil && (p.only == "" || strings.Contains(p.only, ",")):
+		return errors.New("the arguments after -- need one bug: name it with -only")
+	case p.passed != nil:
+		arguments.Only(fs, "arguments after --", "only")
 	case p.explore && p.write != "":
 		return errors.New("-write records seeds: with -explore, use -update")
 	case p.list:
@@ -191,17 +209,49 @@ func (p *planter) run(ctx context.Context) (found bool, err error) {
 		mode, programs = p.renewAll, append(programs, mutants.Workbench)
 	}
 	p.Parallel /= p.workers
+	err = p.built(ctx, programs, func() error {
+		found, err = mode(ctx)
+		return err
+	})
+	return found, err
+}
+
+// built calls use while the programs exist.
+func (p *planter) built(ctx context.Context, programs []string, use func() error) error {
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer os.RemoveAll(dir)
 	// All bugs are built in, also with -only, so that each run finds the packages in the go command's cache.
 	fmt.Fprintf(os.Stderr, "building %s with %d bugs\n", strings.Join(programs, " and "), len(p.bugs))
 	if err := p.Build(ctx, dir, p.bugs, programs...); err != nil {
-		return false, err
+		return err
 	}
-	return mode(ctx)
+	return use()
+}
+
+// pass runs the program with the chosen bug and the arguments after --, and returns its exit code.
+func (p *planter) pass(ctx context.Context) int {
+	program := mutants.Simulator
+	if slices.Contains([]string{"walk", "gossip", "explore"}, p.passed[0]) { // it builds much faster
+		program = mutants.Workbench
+	}
+	if err := p.readRecords(); err != nil {
+		return arguments.Complain(err)
+	}
+	err := p.built(ctx, []string{program}, func() error {
+		// The terminal interrupts the program too, and the program then ends in its own way.
+		cmd := p.Command(context.WithoutCancel(ctx), program, p.chosen[0], p.passed...)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+		return cmd.Run()
+	})
+	if exit, ended := err.(*exec.ExitError); ended && exit.Exited() { // not that of the build, which is wrapped
+		return exit.ExitCode()
+	} else if err != nil {
+		return arguments.Complain(err)
+	}
+	return 0
 }
 
 func (p *planter) readRecords() error {

@@ -43,11 +43,15 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"regexp"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"concord/internal/text/escape"
 	"concord/prng"
 	"concord/protocol"
 	"concord/sim/trace"
@@ -226,6 +230,17 @@ func explain(t testing.TB, failed *Run, single bool) string {
 	return b.String() + small.writeFiles(t, replay)
 }
 
+// replayOf returns the command that runs one seed of a test. It names the package unless that is the module's root.
 func replayOf(t testing.TB, seed uint64) string {
-	return fmt.Sprintf("go test -run '^%s$' -seed=%d -v", t.Name(), seed)
+	words := []string{"go", "test"}
+	if build, ok := debug.ReadBuildInfo(); ok {
+		if tested := strings.TrimSuffix(build.Path, ".test"); strings.HasPrefix(tested, build.Main.Path+"/") {
+			words = append(words, tested)
+		}
+		if i := slices.IndexFunc(build.Settings, func(s debug.BuildSetting) bool { return s.Key == "-tags" }); i >= 0 {
+			words = append(words, "-tags="+build.Settings[i].Value)
+		}
+	}
+	name := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	return escape.Shell(append(words, "-run", name, fmt.Sprint("-seed=", seed), "-v")...)
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"concord/sim/replay"
 )
 
 // The programs that a harness can build.
@@ -106,6 +108,13 @@ func cpuTime(cmd *exec.Cmd) time.Duration {
 func (h *Harness) command(ctx context.Context, program string, m Mutant, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(h.dir, filepath.Base(program)), args...)
 	cmd.Env = append(cmd.Environ(), bugVariable+"="+m.Name)
+	return cmd
+}
+
+// Command prepares a run of a program with one bug active, for a user. The commands that it prints plant the bug again.
+func (h *Harness) Command(ctx context.Context, program string, m Mutant, args ...string) *exec.Cmd {
+	cmd := h.command(ctx, program, m, args...)
+	cmd.Env = append(cmd.Env, fmt.Sprintf("%s=go run %s mutants -only=%s --", replay.Variable, Simulator, m.Name))
 	return cmd
 }
 

@@ -15,8 +15,8 @@ import (
 
 func (h *Harness) reportPath(m Mutant) string { return filepath.Join(h.Reports, m.Name+".html") }
 
-// reportSeed lets the program with the bug shrink the run that found it, and write its page. A crashed process
-// leaves none.
+// reportSeed lets the program with the bug shrink the run that found it, and write its page. The page replays a shrunk
+// run from a file beside it. A crashed process leaves no page.
 func (h *Harness) reportSeed(ctx context.Context, m Mutant, f Finding) (path string, err error) {
 	if h.Reports == "" || f.Checker == broke {
 		return "", nil
@@ -30,8 +30,16 @@ func (h *Harness) reportSeed(ctx context.Context, m Mutant, f Finding) (path str
 	if f.Preset == Pools {
 		engine = "gossip"
 	}
-	page, err := produce(dir, "-html", h.command(ctx, Simulator, m, engine, "-quiet", unjudged,
-		fmt.Sprint("-seed=", f.Seed), "-shrink="+(h.Duration/3).String()))
+	shrink := h.Command(ctx, Simulator, m, engine, "-quiet", unjudged, fmt.Sprint("-seed=", f.Seed),
+		"-shrink="+(h.Duration/3).String())
+	shrink.Dir = dir
+	page, err := produce(dir, "-html", shrink)
+	if shrunk, none := os.ReadFile(filepath.Join(dir, "repro.json")); err == nil && none == nil {
+		kept := filepath.Join(h.Reports, m.Name+".json")
+		if err = os.WriteFile(kept, shrunk, 0o644); err == nil {
+			page, err = produce(dir, "-html", h.Command(ctx, Simulator, m, "-quiet", "-repro="+kept))
+		}
+	}
 	if err != nil {
 		return "", fmt.Errorf("report of %s: %w", m.Name, err)
 	}
@@ -47,7 +55,7 @@ func (h *Harness) reportTrace(ctx context.Context, m Mutant, golden string) (pat
 	if err != nil {
 		return "", err
 	}
-	lines, err := produce(dir, "-trace", h.explorer(ctx, m, unjudged, "-replay="+traceFile))
+	lines, err := produce(dir, "-trace", h.explorer(ctx, m, unjudged, "-replay="+filepath.Join(dir, traceFile)))
 	var events []trace.Event
 	if err == nil {
 		events, err = trace.Read(bytes.NewReader(lines))
@@ -59,12 +67,14 @@ func (h *Harness) reportTrace(ctx context.Context, m Mutant, golden string) (pat
 	return h.reportPath(m), os.WriteFile(h.reportPath(m), page.Bytes(), 0o644)
 }
 
-// produce runs a program in a folder, and returns the file that it writes for a flag. The exit code only tells of
+// produce runs a program, and returns the file that it writes into a folder for a flag. The exit code only tells of
 // the violation.
 func produce(dir, flag string, cmd *exec.Cmd) ([]byte, error) {
-	cmd.Dir, cmd.Args = dir, append(cmd.Args, flag+"=product")
+	product := filepath.Join(dir, "product")
+	defer os.Remove(product)
+	cmd.Args = append(cmd.Args, flag+"="+product)
 	out, failure := cmd.CombinedOutput()
-	data, err := os.ReadFile(filepath.Join(cmd.Dir, "product"))
+	data, err := os.ReadFile(product)
 	if err != nil {
 		return nil, fmt.Errorf("%w\n%s", errors.Join(failure, err), out)
 	}

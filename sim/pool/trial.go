@@ -11,6 +11,7 @@ import (
 	"concord/internal/invariant"
 	"concord/internal/prng"
 	"concord/sim/pool/invariants"
+	"concord/sim/replay"
 	"concord/sim/situation"
 	"concord/sim/situation/swimwatch"
 	"concord/sim/variant"
@@ -79,8 +80,9 @@ func (r *Report) Err() error {
 	if r.Unjudged {
 		mode += "-unjudged "
 	}
-	return fmt.Errorf("%s violated at %v of seed %d: %w\nreplay: go run ./cmd/%s gossip %s-seed=%d%s%s", r.Failure.Checker,
-		r.Failure.At, r.Seed, r.Failure.Err, cmp.Or(r.Program, "sim"), mode, r.Seed, r.Variant.Flags(), r.waiverHint())
+	again := replay.Command(cmp.Or(r.Program, "sim"), fmt.Sprintf("gossip %s-seed=%d%s", mode, r.Seed, r.Variant.Flags()))
+	return fmt.Errorf("%s violated at %v of seed %d: %w\nreplay: %s%s", r.Failure.Checker, r.Failure.At, r.Seed, r.Failure.Err,
+		again, r.waiverHint())
 }
 
 // Mode is a kind of trial.

@@ -11,6 +11,7 @@ import (
 
 	"concord/cmd/sim/arguments"
 	"concord/internal/sys/cputime"
+	"concord/sim/replay"
 )
 
 const progressEvery = 2 * time.Second
@@ -26,7 +27,7 @@ type job struct {
 }
 
 func (j *job) commandLine() string {
-	return "go run ./cmd/" + strings.TrimSpace(arguments.Program+" "+j.engine.Command) + " " + j.Flags
+	return replay.Command(arguments.Program, strings.TrimSpace(j.engine.Command+" "+j.Flags))
 }
 
 func (j *job) work(ctx context.Context, done chan<- *job) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/text/escape"
 	lin "concord/linearizability"
 )
 
@@ -123,5 +124,5 @@ func (t *test) page(r *result, spans []lin.Span) *lin.Report {
 	}
 	return &lin.Report{Title: fmt.Sprintf("Torture of %s, seed %d", t.program.Name, t.options.seed), Verdict: r.failure(),
 		Undecided: r.code() == exitUndecided, Notes: r.notes(), History: r.history, Spans: spans, Facts: facts,
-		Replay: "go run ./cmd/sim torture " + strings.Join(t.options.args(), " ")}
+		Replay: "go run ./cmd/sim torture " + escape.Shell(t.options.args()...)}
 }

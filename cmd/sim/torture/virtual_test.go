@@ -17,6 +17,7 @@ import (
 
 	"concord/agent/test/agenttest"
 	"concord/internal/prng"
+	"concord/internal/text/escape"
 	lin "concord/linearizability"
 )
 
@@ -241,7 +242,7 @@ func (r *virtualRun) startClients() (stop func()) {
 // report prints the faults, and writes the page of the history.
 func (r *virtualRun) report(t *testing.T, verdict error) {
 	again := fmt.Sprintf("go test ./cmd/sim/torture -run WholeAgents -count=5 -agents.seed=%d -agents.faults=%s", r.seed,
-		*virtualFilter)
+		escape.Shell(*virtualFilter))
 	text := fmt.Sprintf("%s\n%s\n", again, r.setup)
 	for _, s := range r.spans {
 		text += fmt.Sprintf("%v to %v: %s %s\n", s.Start.Round(time.Millisecond), s.End.Round(time.Millisecond), s.Kind,

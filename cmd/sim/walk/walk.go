@@ -14,6 +14,7 @@ import (
 	"concord/cmd/sim/traces"
 	"concord/internal/setting"
 	"concord/raft"
+	"concord/sim/replay"
 	"concord/sim/situation"
 	"concord/sim/trace"
 	"concord/sim/variant"
@@ -218,7 +219,8 @@ func (c *command) print(f *walk.Failure) {
 	if f.Steered {
 		flags += " -steered"
 	}
-	fmt.Fprintf(c.out, "%v\nreplay: go run ./cmd/%s walk -seed=%d%s\n", f, arguments.Program, f.Seed, flags+c.variant.Flags())
+	again := replay.Command(arguments.Program, fmt.Sprint("walk -seed=", f.Seed, flags, c.variant.Flags()))
+	fmt.Fprintf(c.out, "%v\nreplay: %s\n", f, again)
 }
 
 func (c *command) printSituations() { fmt.Fprint(c.out, c.situations.Report("", c.variant.Waived)) }
