@@ -98,6 +98,7 @@ func (w *world) reach(l *rafttest.Server, g *goal) (err error) {
 	w.demoteLostVoter(l)
 	w.findSuccessor(l)
 	if g.entry == 0 || g.entry > l.Node.LastIndex() {
+		w.note(l, "propose last")
 		l.Do(func(n *raft.Node) { g.entry, _, err = n.Propose(l.Now(), []byte("last")) })
 		if err != nil {
 			return fmt.Errorf("%s refuses a proposal: %w", l.ID, err)

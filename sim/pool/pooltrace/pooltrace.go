@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"concord/gossip"
@@ -67,6 +68,15 @@ func (t *tap) Stepped(h *pool.Host, o *swim.Observation) {
 		t.Append(t.w.Now(), start)
 	case o.Ticked && len(o.Changed)+len(o.Forgotten)+len(o.Sent.Packets)+len(o.Sent.Streams) > 0:
 		t.Add(t.w.Now(), trace.Timer, lane, "")
+	case o.Received != nil && !t.hasDelivered(lane):
+		packet := swimtrace.Packet(o.Received)
+		t.Add(t.w.Now(), trace.Note, lane, "the trial makes up a "+strings.TrimSpace(packet.Type+" "+packet.Text))
+	case o.Left:
+		t.Add(t.w.Now(), trace.Note, lane, "leave")
+	case o.Retagged:
+		t.Add(t.w.Now(), trace.Note, lane, "new tags")
+	case o.Expelled:
+		t.Add(t.w.Now(), trace.Note, lane, "expel")
 	case o.Forced != "":
 		t.Add(t.w.Now(), trace.Note, lane, "force-leave "+o.Forced)
 	case o.Refused.IsValid():
@@ -108,3 +118,13 @@ func (t *tap) Delivered(number uint64) { t.Deliver(t.w.Now(), number) }
 func (t *tap) Dropped(number uint64, why string) { t.Drop(t.w.Now(), number, why) }
 
 func (t *tap) Crashed(h *pool.Host) { t.Add(t.w.Now(), trace.Crash, h.Machine(), "") }
+
+// hasDelivered tells whether the present step of a member began with a message from the network.
+func (t *tap) hasDelivered(lane string) bool {
+	for _, e := range slices.Backward(t.Events()) {
+		if e.Time != t.w.Now() || e.Node == lane && e.Kind != trace.State && e.Kind != trace.Send && e.Kind != trace.Drop {
+			return e.Kind == trace.Deliver && e.Time == t.w.Now()
+		}
+	}
+	return false
+}

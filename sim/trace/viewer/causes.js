@@ -108,6 +108,10 @@ class Causes {
     this.repeats();
     if (!this.aboutLog) this.beliefs();
     this.context(dropped.length > 0);
+    for (const step of latest) {
+      const shown = [...this.offers].some(([s, { score }]) => s.node === step.node && score >= 700);
+      if (!shown) this.offer(step, 700, "is the last step of a named node");
+    }
     const inPast = new Set(this.past);
     this.ranking = [...this.offers].filter(([step]) => inPast.has(step))
       .sort(([a, x], [b, y]) => y.score - x.score || b.at - a.at).map(([step]) => step);
@@ -242,7 +246,8 @@ class Causes {
     latest.filter(isFault).forEach((s, k) => this.offer(s, 640 - 70 * k, "is a recent fault"));
     if (explained) return;
     const all = latest.filter(s => s.message || s.kind === "note");
-    const busy = all.filter(s => !s.message?.send.idle && (!this.aboutLog || s.message?.send.term));
+    const ofLog = this.aboutLog && all.some(s => s.message?.send.term); // a sole server sends no entries
+    const busy = all.filter(s => !s.message?.send.idle && (!ofLog || s.message?.send.term));
     const recent = all.length <= keySteps ? all : busy.slice(0, this.aboutLog ? keySteps / 4 : keySteps);
     recent.forEach((s, k) => this.offer(s, leastScore + 2 * keySteps - k, "is recent"));
   }
