@@ -107,6 +107,6 @@ func judged(v mutants.Verdict) string { return fmt.Sprintf("breaks %s in %s", v.
 // tellReport names the report of a mutant. It keeps out of the standard output, which may be a trace.
 func (p *planter) tellReport(found bool, path string) {
 	if p.Reports != "" && found {
-		fmt.Fprintln(os.Stderr, "report:", cmp.Or(path, "none, because a crashed process leaves no events"))
+		fmt.Fprintln(os.Stderr, "report:", cmp.Or(path, "none, because the process crashes, or cannot repeat the run"))
 	}
 }

@@ -59,6 +59,8 @@ type Mutant struct {
 	FirstAttempt Finder
 	// Preset is the one to look in, of cmd/sim, or Pools; empty: swarm and torture.
 	Preset string
+	// Unrepeatable marks a bug whose state outlasts a run. A page needs a second run in the same process, so it gets none.
+	Unrepeatable bool
 	// Missed says why neither a seed nor a trace finds the bug. Every other bug must have one of the two, or a judge's
 	// verdict. If it names a test, as "TestName in package", that test has to find the bug.
 	Missed string

@@ -108,7 +108,8 @@ var data = []Mutant{
 	{Name: "list-from-two-states", What: "a list lacks the newest command's entry", File: "catalog/kv.go",
 		Old: "		list = append(list, &e)\n", New: "		if e.ModifyIndex%7 != 0 {\n			list = append(list, &e)\n		}\n"},
 	{Name: "depends-on-the-server", What: "the outcome of a command depends on the server's earlier work", File: "catalog/kv.go",
-		Old: "func (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session string) {\n", New: "var mutantCalls int\n\nfunc (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session string) {\n	mutantCalls++\n	if mutantCalls%50 == 0 {\n		return\n	}\n"},
+		Unrepeatable: true,
+		Old:          "func (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session string) {\n", New: "var mutantCalls int\n\nfunc (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session string) {\n	mutantCalls++\n	if mutantCalls%50 == 0 {\n		return\n	}\n"},
 }
 
 var watching = []Mutant{

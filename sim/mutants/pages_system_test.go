@@ -47,7 +47,7 @@ func TestTheCausesOfEachBugAreOnItsPage(t *testing.T) {
 		if e.Exploration.Trace != "" {
 			pages = append(pages, func() (string, error) { return h.reportTrace(t.Context(), m, e.Exploration.Trace) })
 		}
-		if e.Found() && e.Checker != broke && inSample(e.Preset) {
+		if e.Found() && m.hasPage(e.Finding) && inSample(e.Preset) {
 			pages = append(pages, func() (string, error) { return h.reportSeed(t.Context(), m, e.Finding) })
 		}
 		if !e.ShowsHarm() && e.Verdict.Found() && (e.Verdict.Trace != "" || inSample("judged "+e.Verdict.Engine)) {

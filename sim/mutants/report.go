@@ -15,10 +15,13 @@ import (
 
 func (h *Harness) reportPath(m Mutant) string { return filepath.Join(h.Reports, m.Name+".html") }
 
+// hasPage tells whether the run of a seed can be drawn. A crashed process leaves no events.
+func (m Mutant) hasPage(f Finding) bool { return f.Checker != broke && !m.Unrepeatable }
+
 // reportSeed lets the program with the bug shrink the run that found it, and write its page. The page replays a shrunk
-// run from a file beside it. A crashed process leaves no page.
+// run from a file beside it.
 func (h *Harness) reportSeed(ctx context.Context, m Mutant, f Finding) (path string, err error) {
-	if h.Reports == "" || f.Checker == broke {
+	if h.Reports == "" || !m.hasPage(f) {
 		return "", nil
 	}
 	dir, err := os.MkdirTemp(h.dir, "run")
