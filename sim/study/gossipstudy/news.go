@@ -19,6 +19,7 @@ type news struct {
 	ignorant  []bool    // by host
 	missed    int       // the number of those that are ignorant
 	took      []float64 // the seconds of those that know, in ascending order
+	declarers []int32   // of a failure: the host of each of took, or -1 if that host has stopped since
 	suspected float64   // the seconds until the first suspicion, or study.Never
 }
 
@@ -43,10 +44,36 @@ func (n *news) awaits(h *pool.Host) bool { return !n.outdated && n.ignorant[h.In
 
 // believe notes the state that a member gives the failed member.
 func (n *news) believe(h *pool.Host, state swim.State, now time.Duration) {
+	if state.IsLive() {
+		n.takeBack(h)
+	}
 	if state == swim.StateSuspect && n.awaits(h) {
 		n.suspected = min(n.suspected, now.Seconds()-n.since.Seconds())
-	} else if state == swim.StateDead {
+	} else if state == swim.StateDead && n.awaits(h) {
 		n.reach(h, now)
+		n.declarers = append(n.declarers, int32(h.Index()))
+	}
+}
+
+// revocable tells whether a declaration of the failure can still be taken back. Once all members agree, it cannot.
+func (n *news) revocable() bool { return n.version == ofFailure && !n.outdated && n.spreading() }
+
+// takeBack waits again for a member that has declared the failure, such as one that an old heartbeat has reached since.
+func (n *news) takeBack(h *pool.Host) {
+	if !n.revocable() || n.awaits(h) {
+		return
+	}
+	if i := slices.Index(n.declarers, int32(h.Index())); i >= 0 {
+		n.took, n.declarers = slices.Delete(n.took, i, i+1), slices.Delete(n.declarers, i, i+1)
+		n.ignorant[h.Index()], n.missed = true, n.missed+1
+	}
+}
+
+// lose is for a member that has stopped. What it believes in a later life does not count.
+func (n *news) lose(h *pool.Host) {
+	n.spare(h)
+	if i := slices.Index(n.declarers, int32(h.Index())); i >= 0 {
+		n.declarers[i] = -1
 	}
 }
 

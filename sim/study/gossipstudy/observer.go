@@ -58,7 +58,7 @@ func (o *observer) probes() (all, failed float64) {
 func (o *observer) Died(h *pool.Host) {
 	for _, n := range o.watched {
 		if !n.outdated {
-			n.spare(h)
+			n.lose(h)
 		}
 	}
 	if h.Pool == nil {

@@ -126,7 +126,9 @@ func TestTheMeasuresOfAnOwnProtocol(t *testing.T) {
 		{"", "0s crash n7", want{"detection": 2.5, "first-failed": 3.5, "all-failed": 3.5, "detected": 100, "view-size-dip": 7}},
 		{"timeout=5s", "0s crash n7", want{"all-failed": 5.5}},
 		{"duration=3s", "0s crash n7", want{"detection": 2.5, "all-failed": study.Never, "detected": 0}},
-		{"duration=5s", "0s delay n7>n0-n1 3s; 1s crash n7", want{"first-failed": 2.5, "all-failed": 3.5}},
+		// n0 and n1 give n7 up at 3.5 s, get its last beat at 3.51 s, and give it up again at 7.5 s.
+		{"", "0s delay n7>n0-n1 3s; 1s crash n7", want{"first-failed": 3.5, "all-failed": 6.5}},
+		{"duration=5s", "0s delay n7>n0-n1 3s; 1s crash n7", want{"all-failed": study.Never, "detected": 500.0 / 7}},
 		{"transport=tcp", "0s kill n7", want{"all-failed": 0.02}},
 		{"transport=tcp", "0s crash n7", want{"all-failed": 3.5}},
 		{"", "0s kill n7", want{"all-failed": 3.5}},
@@ -157,6 +159,57 @@ func TestTheMeasuresOfAnOwnProtocol(t *testing.T) {
 			require.Contains(t, r.Values, measure, c)
 			assert.InDelta(t, min(value, 1e6), min(r.Values[measure], 1e6), 1e-6, "%s of %s %s", measure, c.settings, c.events)
 		}
+	}
+}
+
+// Otherwise a detector that gives up all members at its start would detect a crash at once, without any mistake.
+func TestAMistakeOfTheWarmUpCountsIfItLastsUntilTimeZero(t *testing.T) {
+	t.Parallel()
+	r, err := runScript("", "0s crash n7; 1s join n6", func(env *protocol.Env, _ *scripted) {
+		for _, peer := range []protocol.Addr{"n0", "n1", "n6", "n7"} {
+			if env.Self == "n2" || env.Self == "n3" {
+				env.Believe(peer, protocol.Failed)
+			}
+		}
+		env.Believe("n1", protocol.Alive)
+	})
+	require.NoError(t, err)
+	assert.Equal(t, []float64{4, 4, 6}, []float64{r.Values["false-positives"], r.Values["false-positives-healthy"], r.Values["stay"]})
+}
+
+func TestADeclarationThatIsTakenBackIsNoDetection(t *testing.T) {
+	t.Parallel()
+	const failed, alive = protocol.Failed, protocol.Alive
+	for _, c := range []struct {
+		ofN0                 []protocol.Belief // at 1 s, 2 s and so on. The others declare the failure at 4.5 s.
+		events               string
+		first, all, detected float64
+	}{
+		{[]protocol.Belief{failed, alive, failed}, "", 3, 4.5, 100},
+		{[]protocol.Belief{failed, protocol.Suspect, alive, alive, failed}, "", 4.5, 5, 100},
+		{[]protocol.Belief{failed, alive}, "", 4.5, study.Never, 50},
+		{[]protocol.Belief{failed, alive}, "; 3s crash n0 for 1s", 4.5, 4.5, 100},
+		{[]protocol.Belief{failed, protocol.Suspect}, "; 1.1s crash n0 for 0.1s", 1, 4.5, 100},
+	} {
+		setup, err := Subject.With(study.Protocol{Name: "mine", Start: func(env *protocol.Env) (protocol.Node, error) {
+			env.SetTimer(time.Second/2 - env.Now()%(time.Second/2))
+			return &scripted{timer: func() {
+				env.SetTimer(time.Second / 2)
+				if second := int(env.Now() / time.Second); env.Self == "n0" && 1 <= second && second <= len(c.ofN0) {
+					env.Believe("n2", c.ofN0[second-1])
+				} else if env.Self != "n0" && env.Now() >= 4500*time.Millisecond {
+					env.Believe("n2", failed)
+				}
+			}}, nil
+		}}).Setup(study.Words("protocol=mine members=3 warm-up=none duration=9s").
+			With(study.Pair{Name: "events", Value: "0s crash n2" + c.events}), nil)
+		require.NoError(t, err)
+		r := newRun(setup.(*Setup), 1)
+		r.warmUp()
+		r.measure()
+		seconds := r.failures[0].seconds()
+		detected, _ := r.failures[0].share()
+		assert.Equal(t, []float64{c.first, c.all, c.detected}, []float64{seconds[0], slices.Max(seconds), detected}, c)
 	}
 }
 

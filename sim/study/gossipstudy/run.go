@@ -12,6 +12,7 @@ import (
 	"concord/sim/study"
 	"concord/sim/variant"
 	"concord/sim/virtual"
+	"concord/swim"
 )
 
 // run is one simulation. The first Setup.Slow hosts are slow.
@@ -77,6 +78,7 @@ func newRun(s *Setup, seed uint64) *run {
 func (r *run) measure() {
 	r.Apply(r.w.Network(), r.Members)
 	r.reset()
+	r.countStandingMistakes()
 	r.measuring, r.w.Meter = true, r.traffic
 	r.traffic.tally.Take()
 	sent := r.w.Sent()
@@ -94,6 +96,21 @@ func (r *run) measure() {
 	r.kind.sumUp()
 	if !r.is(joins) { // a mark for each member would hide the plot
 		r.player.Report(&r.Result)
+	}
+}
+
+// countStandingMistakes counts the failures that members have declared in the warm-up, and still believe at time zero.
+func (r *run) countStandingMistakes() {
+	founders := slices.DeleteFunc(slices.Clone(r.w.Hosts), func(h *pool.Host) bool { return !h.Up() })
+	for _, h := range founders {
+		if r.kind.viewSize(h) == len(founders) { // it has lost nobody, and a large pool has too many pairs
+			continue
+		}
+		for _, other := range founders {
+			if r.kind.state(h, other) == swim.StateDead {
+				r.failed(h, other)
+			}
+		}
 	}
 }
 

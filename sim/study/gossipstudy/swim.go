@@ -35,7 +35,7 @@ func (swimKind) viewSize(h *pool.Host) int { return h.Pool.NumAlive() }
 
 // askSWIM notes whether a member has learned the news. A later version includes the earlier versions.
 func (n *news) askSWIM(h *pool.Host, now time.Duration) {
-	if !n.awaits(h) {
+	if !n.awaits(h) && !n.revocable() {
 		return
 	}
 	m, _ := h.Pool.Member(n.about.Name())
