@@ -119,7 +119,7 @@ func (s *Subject) CheckProtocols(options ...string) error {
 		case p.Config != nil && config.Kind() != reflect.Struct:
 			return fmt.Errorf("the Config of the protocol %q must be a struct, or point to a struct", p.Name)
 		}
-		if err := errors.Join(p.checkSettings(maps.Clone(taken)), s.checkMeasures(p)); err != nil {
+		if err := errors.Join(p.checkSettings(maps.Clone(taken)), s.checkMeasures(p), p.checkColumns()); err != nil {
 			return fmt.Errorf("the protocol %q: %w", p.Name, err)
 		}
 	}
@@ -140,13 +140,25 @@ func (p Protocol) checkSettings(taken map[string]bool) error {
 	return nil
 }
 
+// checkColumns refuses the names of the CSV file's other columns, which scripts find by their names.
+func (p Protocol) checkColumns() error {
+	settings := p.Settings()
+	for _, name := range []string{"seed", "hash", "censored", "troubles", "verdict", ProtocolName, VariantName, Site} {
+		if slices.ContainsFunc(settings, func(one Choice) bool { return one.Name == name }) ||
+			slices.ContainsFunc(p.Measures, func(m protocol.Measure) bool { return m.Name == name }) {
+			return fmt.Errorf("there is already a column %q in the results: rename that setting or measure", name)
+		}
+	}
+	return nil
+}
+
 func (s *Subject) checkMeasures(p Protocol) error {
 	seen := map[string]bool{}
 	for _, m := range p.Measures {
 		switch column, _ := s.Measure(m.Name); {
 		case !validName.MatchString(m.Name):
 			return fmt.Errorf("the measure %q needs a Name of letters, digits and hyphens, such as fast-path", m.Name)
-		case !column.Own || seen[m.Name] || m.Name == Site:
+		case !column.Own || seen[m.Name]:
 			return fmt.Errorf("there is already a measure %q: choose another Name", m.Name)
 		case column.Unit != m.Unit:
 			return fmt.Errorf("another protocol measures %q in %q: choose that Unit, or another Name", m.Name, column.Unit)

@@ -34,6 +34,11 @@ func TestBadProtocolsAreRefused(t *testing.T) {
 			multipaxos.Config
 			StepDown int
 		}{}}},
+		`already a column "hash"`: {{Name: "mine", Start: start, Measures: []protocol.Measure{{Name: "hash"}}}},
+		`already a column "verdict"`: {{Name: "mine", Config: struct {
+			multipaxos.Config
+			Verdict bool
+		}{}}},
 		`already a measure "commit"`:      {{Name: "mine", Start: start, Measures: []protocol.Measure{{Name: "commit"}}}},
 		`the measure "../x" needs a Name`: {{Name: "mine", Start: start, Measures: []protocol.Measure{{Name: "../x"}}}},
 		`another protocol measures "hops" in ""`: {{Name: "one", Start: start, Measures: []protocol.Measure{{Name: "hops"}}},
