@@ -18,7 +18,10 @@ type Plan struct {
 	Cells      []*Cell
 
 	progress *progress
+	affects  map[effect]bool // in any cell
 }
+
+type effect struct{ setting, protocol string }
 
 // Cell is one combination of settings.
 type Cell struct {
@@ -29,6 +32,8 @@ type Cell struct {
 	Defaults Pairs
 	// Runs has a result for each seed, or nil where it has not ended.
 	Runs []*Result
+
+	protocol string // as it is given
 }
 
 // maxCells and maxRuns bound a study, whose results stay in memory.
@@ -51,7 +56,7 @@ func (s Study) Plan(subjects []*Subject, read func(name string) (string, error))
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Study: s, Of: subject, progress: &progress{underWay: map[int]float64{}}}
+	p := &Plan{Study: s, Of: subject, progress: &progress{underWay: map[int]float64{}}, affects: map[effect]bool{}}
 	variants, err := p.variants()
 	if err != nil {
 		return nil, err
@@ -81,12 +86,13 @@ func (p *Plan) fill(labels []Pairs, variants map[string]Pairs, read func(name st
 		} else if err != nil {
 			return err
 		}
-		p.Cells = append(p.Cells, &Cell{label, setup, p.Of.defaults(setup, values), make([]*Result, p.Seeds)})
+		c := &Cell{label, setup, p.Of.defaults(setup, values), make([]*Result, p.Seeds), values.Get(ProtocolName)}
+		p.Cells = append(p.Cells, c)
 		for _, e := range idle {
 			doubts, values = append(doubts, e), values.Without(e.Setting)
 		}
 		for _, v := range values {
-			matters[v.Name] = true
+			matters[v.Name], p.affects[effect{v.Name, c.protocol}] = true, true
 		}
 	}
 	if i := slices.IndexFunc(doubts, func(e NoEffect) bool { return !matters[e.Setting] }); i >= 0 {
@@ -198,16 +204,22 @@ func (p *Plan) Select(where Pairs) []*Cell {
 	return cells
 }
 
-// Twins returns the groups of cells whose runs were the same for each seed.
+// Twins returns the groups of cells whose runs were the same for each seed. It leaves out the repetitions of a baseline
+// along a setting that only other protocols have.
 func (p *Plan) Twins() (groups [][]*Cell) {
 	places := map[string]int{}
 	for _, c := range p.Cells {
-		if slices.Contains(c.Runs, nil) {
+		if slices.Contains(c.Runs, nil) || p.repeatsBaseline(c) {
 			continue
 		}
 		var hashes strings.Builder
 		for _, r := range c.Runs {
 			hashes.WriteString(r.Hash)
+		}
+		for _, m := range p.Of.Measures {
+			if m.Own { // no hash has them
+				fmt.Fprint(&hashes, c.Values(m.Name))
+			}
 		}
 		i, ok := places[hashes.String()]
 		if !ok {
@@ -217,4 +229,10 @@ func (p *Plan) Twins() (groups [][]*Cell) {
 		groups[i] = append(groups[i], c)
 	}
 	return slices.DeleteFunc(groups, func(g []*Cell) bool { return len(g) < 2 })
+}
+
+func (p *Plan) repeatsBaseline(c *Cell) bool {
+	return slices.ContainsFunc(p.Dimensions, func(d Dimension) bool {
+		return p.Vary.Has(d.Name) && !p.affects[effect{d.Name, c.protocol}] && c.Label.Get(d.Name) != d.Values[0]
+	})
 }

@@ -62,7 +62,8 @@ func (p *Plan) Split(d Dimension, part func(run *Result, value string) *Result) 
 					runs[i] = part(run, value)
 				}
 			}
-			split.Cells = append(split.Cells, &Cell{Label: c.Label.With(Pair{d.Name, value}), Setup: c.Setup, Runs: runs})
+			split.Cells = append(split.Cells, &Cell{Label: c.Label.With(Pair{d.Name, value}), Setup: c.Setup, Runs: runs,
+				protocol: c.protocol})
 		}
 	}
 	return &split

@@ -90,8 +90,12 @@ func help(subject *study.Subject, protocols []string) (string, error) {
 		text += table("Presets (-preset=NAME; the first is the default, and other settings apply on top)",
 			subject.Presets, func(p study.Preset) string { return p.Name + "\t" + p.About })
 	}
+	heading := "Measures"
+	if i := slices.IndexFunc(measures, func(m study.Measure) bool { return m.Sampled }); i >= 0 {
+		heading += " (a latency of requests has every percentile, as in " + measures[i].Name + "-p99.9)"
+	}
 	return text + table("Settings, with their defaults (-NAME=VALUE, or -vary NAME=VALUES)", settings, row) + own +
-		table("Measures", measures, func(m study.Measure) string { return m.Name + "\t" + m.Unit + "\t" + m.About }) +
+		table(heading, measures, func(m study.Measure) string { return m.Name + "\t" + m.Unit + "\t" + m.About }) +
 		"\nOptions:\n", nil
 }
 

@@ -60,7 +60,8 @@ type request struct {
 
 func newClients(c *cluster) *clients {
 	return &clients{c: c, routes: c.rng.Fork("routes"), pauses: c.rng.Fork("clients"), ways: c.rng.Fork("ways"),
-		keys: keys{keySettings: c.Keys, rng: c.rng.Fork("keys"), idle: map[*site][]int{}}, sites: newSites(c.clientRegions)}
+		keys:  keys{keySettings: c.Keys, rng: c.rng.Fork("keys"), idle: map[*site][]int{}, wasRead: map[int]bool{}},
+		sites: newSites(c.clientRegions)}
 }
 
 func (l *clients) start() {
@@ -132,7 +133,7 @@ func (l *clients) send(r *request) {
 	r.id, r.sent, r.measured = l.sent, c.Now(), c.began != forever
 	if r.measured {
 		l.pending++
-		l.eachOutcomes(r, func(o *outcomes) { o.measured++ })
+		l.eachOutcomes(r, func(o *outcomes) { o.kindOf(r).measured++ })
 		if r.by == nil {
 			l.backlog.sample(c.Now(), l.open())
 		}
@@ -195,6 +196,7 @@ func (l *clients) count(r *request) {
 	}
 	if r.succeeded && !r.preloads {
 		l.eachOutcomes(r, func(o *outcomes) { o.succeed(r, l.c.Now()) })
+		l.keys.noteSuccess(r)
 	}
 }
 

@@ -224,6 +224,7 @@ published: [{measure: commit-p50, where: {protocol: raft, site: east}, value: 10
 		assert.NotContains(t, files[name], "made no difference", name)
 	}
 	assert.NotContains(t, files["commit-p50.svg"], "published")
+	assert.Contains(t, files["commit-p50.svg"], "(median latency of writes)")
 	assert.Contains(t, studyFiles(t, geoStudy), "read-p99-by-site.svg")
 }
 
@@ -239,4 +240,51 @@ func TestAnOverloadedRunHasNoPercentileAtAnySite(t *testing.T) {
 	text := studyFiles(t, `settings: {scenario: load, servers: 3, latency: sites.csv, duration: 1s, request-cost: 1ms, rate: 2000}
 table: [{measure: commit-p95}]`)["x.txt"]
 	assert.Regexp(t, `\neast +overloaded`, text)
+}
+
+func TestASiteThatSentNoWriteHasNoLatencyOfWrites(t *testing.T) {
+	t.Parallel()
+	const sited = "latency=sites.csv leader-region=west warm-up=300ms "
+	without := 0
+	for site, at := range runGeo(t, sited+"writes=0.7").Sites {
+		assert.Contains(t, at.Values, "read", site)
+		if at.Values["commits"] == 0 {
+			without++
+			assert.NotContains(t, at.Values, "commit", site)
+		}
+	}
+	assert.NotZero(t, without)
+
+	late := runGeo(t, sited+"write-share=100 clients=3 client-timeout=100ms").Sites["east"]
+	assert.Equal(t, study.Never, late.Values["commit"], "it has sent writes, and none has succeeded")
+}
+
+func TestFewerClientsThanSitesCauseAWarning(t *testing.T) {
+	t.Parallel()
+	const sited = "latency=sites.csv leader-region=west warm-up=300ms "
+	assert.Contains(t, fmt.Sprint(runGeo(t, sited+"clients=1").Warnings), "no client in mid, east")
+	for _, enough := range []string{"clients=3", "clients=2 client-regions=mid+east+mid", "rate=50"} {
+		assert.Empty(t, runGeo(t, sited+enough).Warnings, enough)
+	}
+}
+
+func TestAVerdictNeedsAKeyThatIsBothWrittenAndRead(t *testing.T) {
+	t.Parallel()
+	const sparse = "keys=1000000 rate=50 warm-up=300ms "
+	r := runGeo(t, sparse+"protocol=local")
+	assert.Empty(t, r.Checked)
+	assert.Contains(t, fmt.Sprint(r.Warnings), "Safety was not checked")
+	assert.Equal(t, "figure 3", runGeo(t, sparse).Checked)
+}
+
+func TestOnlyASettingThatShouldMatterIsSaidToMakeNoDifference(t *testing.T) {
+	t.Parallel()
+	const load = "settings: {scenario: load, servers: 1, duration: 1s, warm-up: 100ms}\n"
+	text := studyFiles(t, load+"vary: {forgets: [x, y], protocol: [raft, local]}")["x.txt"]
+	assert.Contains(t, text, "no difference, for any seed: (forgets=x, protocol=local) = (forgets=y, protocol=local)")
+	assert.NotContains(t, text, "(forgets=x, protocol=raft)", "Raft is the baseline, and has no such setting")
+
+	text = studyFiles(t, "settings: {scenario: load, servers: 1, duration: 1s, protocol: local, keys: 2, write-share: 100}\n"+
+		"vary: {forgets: [x, k0]}")["x.txt"]
+	assert.NotContains(t, text, "no difference", "the protocol's own measures differ")
 }

@@ -57,6 +57,20 @@ type keys struct {
 	// A request that shall not conflict takes a private key. Such a key stays at its site, and has one request at a time.
 	private int // their number
 	idle    map[*site][]int
+
+	wasRead        map[int]bool // by key: whether its first successful request was a read
+	writtenAndRead bool         // some key has had both, without which no read can be stale
+}
+
+func (k *keys) noteSuccess(r *request) {
+	if k.writtenAndRead {
+		return
+	}
+	if read, used := k.wasRead[r.key]; used {
+		k.writtenAndRead = read != r.read
+	} else {
+		k.wasRead[r.key] = r.read
+	}
 }
 
 func (k *keys) draw(at *site) int {

@@ -9,11 +9,11 @@ import (
 
 // outcomes are what has become of the requests of all clients, or of the clients of one site.
 type outcomes struct {
-	measured      int // requests from time zero on
 	writes, reads successes
 }
 
 type successes struct {
+	measured  int // requests from time zero on, also those that have not succeeded
 	at        []time.Duration
 	latencies []float64 // of the requests from time zero on, in milliseconds
 }
@@ -24,11 +24,18 @@ func (s *successes) since(t time.Duration) int {
 	return len(s.at) - first
 }
 
-func (o *outcomes) succeed(r *request, now time.Duration) {
-	kind := &o.writes
+func (o *outcomes) kindOf(r *request) *successes {
 	if r.read {
-		kind = &o.reads
+		return &o.reads
 	}
+	return &o.writes
+}
+
+// measured counts the requests from time zero on.
+func (o *outcomes) measured() int { return o.writes.measured + o.reads.measured }
+
+func (o *outcomes) succeed(r *request, now time.Duration) {
+	kind := o.kindOf(r)
 	if kind.at = append(kind.at, now); r.measured {
 		kind.latencies = append(kind.latencies, millis(now-r.sent))
 	}
@@ -51,9 +58,12 @@ func (c *cluster) reportOutcomes() {
 
 func (c *cluster) reportLatencies(o *outcomes, to *study.Result) {
 	to.Samples = map[string][]float64{}
-	report := func(measure string, rate float64, latencies []float64) {
+	all := slices.Concat(o.writes.latencies, o.reads.latencies)
+	// A client of a closed loop may have sent nothing because it waits in vain, and then its latency is censored.
+	unhindered := c.Load.Clients == 0 || len(all) > 0 && len(all) == o.measured()
+	report := func(measure string, rate float64, sent int, latencies []float64) {
 		switch {
-		case rate == 0:
+		case rate == 0, sent == 0 && unhindered:
 		case slices.Contains(c.result.Troubles, study.Overloaded):
 			to.Unbounded = append(to.Unbounded, measure, measure+"-p50", measure+"-p99")
 		default:
@@ -62,12 +72,11 @@ func (c *cluster) reportLatencies(o *outcomes, to *study.Result) {
 			to.Values[measure+"-p50"], to.Values[measure+"-p99"] = study.Percentile(latencies, 0.5), study.Percentile(latencies, 0.99)
 		}
 	}
-	all := slices.Concat(o.writes.latencies, o.reads.latencies)
-	report("commit", c.Load.Writes, o.writes.latencies)
-	report("read", c.Load.Reads, o.reads.latencies)
-	report(study.RequestLatency, c.Load.Writes+c.Load.Reads, all)
-	if o.measured > 0 {
-		to.Values["failed"] = 100 - 100*float64(len(all))/float64(o.measured)
+	report("commit", c.Load.Writes, o.writes.measured, o.writes.latencies)
+	report("read", c.Load.Reads, o.reads.measured, o.reads.latencies)
+	report(study.RequestLatency, c.Load.Writes+c.Load.Reads, o.measured(), all)
+	if o.measured() > 0 {
+		to.Values["failed"] = 100 - 100*float64(len(all))/float64(o.measured())
 	}
 }
 

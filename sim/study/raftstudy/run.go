@@ -53,6 +53,7 @@ func (c *cluster) simulate() {
 	c.warnIfIdle(events)
 	c.warnIfNobodyWasDeposed()
 	c.warnIfKeysAreIgnored()
+	c.warnIfSitesAreEmpty()
 	c.qualifyVerdict()
 	c.reportSimplifications()
 }

@@ -39,7 +39,8 @@ type setup struct {
 	single  setting.List // the settings for single servers
 	mayLead []int        // the indexes of the servers that may be the first leader
 
-	clientRegions []int // the rows of the matrix to which the clients are assigned in turn; nil: clients have no sites
+	clientRegions []int    // the rows of the matrix to which the clients are assigned in turn; nil: clients have no sites
+	emptySites    []string // the regions for which there are too few clients
 
 	program     func(*host) program // nil: Raft
 	leaderless  bool                // the program cannot tell whether it leads

@@ -21,7 +21,7 @@ type site struct {
 
 // placeClients finds the regions to which the clients are assigned. They depend on no protocol and on no seed.
 func (s *setup) placeClients() error {
-	s.clientRegions = nil
+	s.clientRegions, s.emptySites = nil, nil
 	if s.RegionOf(0) == "" || !s.hasLoad() || s.Load.ClientRegions == besideServer {
 		return nil
 	}
@@ -38,8 +38,9 @@ func (s *setup) placeClients() error {
 			s.clientRegions = append(s.clientRegions, region)
 		}
 	}
-	if s.Load.Clients > 0 {
+	if wanted := s.Sites(); s.Load.Clients > 0 {
 		s.clientRegions = s.clientRegions[:min(len(s.clientRegions), s.Load.Clients)]
+		s.emptySites = wanted[len(s.Sites()):]
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ var Subject = &study.Subject{
 		ofCapacity("utilization", "%", "of the busiest host's processor"),
 		ofCapacity(study.MessagesPerRequest, "messages", "of all servers and clients, for each successful request"),
 		ofCapacity(study.BytesPerRequest, "B", "in those messages"),
-		{Name: "commit-p50", Unit: "ms", About: "median latency of writes; each percentile has such a name, as in commit-p99.9", Appended: true},
+		{Name: "commit-p50", Unit: "ms", About: "median latency of writes", Appended: true},
 		{Name: "read-p50", Unit: "ms", About: "median latency of reads", Appended: true},
 		ofCapacity(study.RequestLatency+"-p50", "ms", "median latency of writes and reads"),
 	}, study.ByType("per s", "B/s")...),

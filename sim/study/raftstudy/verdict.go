@@ -62,7 +62,7 @@ func (c *cluster) startChecks() {
 // qualifyVerdict takes back what a run without a violation had no chance to show.
 func (c *cluster) qualifyVerdict() {
 	l, ofRaft := c.clients, c.program == nil
-	unread := len(l.reads.at) == 0 || len(l.writes.at) == 0
+	unread := !l.keys.writtenAndRead
 	probed := ofRaft && c.Load.ReadMode == byLease && c.has(raft.Leases) // by checkWrite
 	switch {
 	case c.result.Violation != nil:
@@ -72,7 +72,7 @@ func (c *cluster) qualifyVerdict() {
 		c.result.Checked = "reads of the preloaded value"
 	case unread:
 		c.result.Checked = ""
-		c.result.Warn("Safety was not checked: for a protocol of the lab, both writes and reads must succeed.")
+		c.result.Warn("Safety was not checked: for a protocol of the lab, both writes and reads must succeed, for the same key.")
 	case l.sparedDeposed && !probed:
 		c.result.Checked += ", but not at the deposed leader: add route=any-leader"
 	}

@@ -2,6 +2,7 @@ package raftstudy
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"concord/sim/study"
@@ -44,6 +45,13 @@ func (c *cluster) warnIfNobodyWasDeposed() {
 func (c *cluster) warnIfKeysAreIgnored() {
 	if c.Keys.several() && !c.keyed() {
 		c.result.Warn("%s takes no keys, so all its requests were for one key.", c.Protocol)
+	}
+}
+
+// warnIfSitesAreEmpty keeps the latency of the further sites from passing for an effect of more clients.
+func (c *cluster) warnIfSitesAreEmpty() {
+	if len(c.emptySites) > 0 {
+		c.result.Warn("There is no client in %s: raise clients, or choose client-regions.", strings.Join(c.emptySites, ", "))
 	}
 }
 
