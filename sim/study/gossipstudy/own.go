@@ -96,17 +96,24 @@ func (k *ownKind) deliver(h *pool.Host, id string) {
 // states are the beliefs in the words of SWIM.
 var states = [...]swim.State{protocol.Alive: swim.StateAlive, protocol.Suspect: swim.StateSuspect, protocol.Failed: swim.StateDead}
 
-// believe lets no suspicion add a member to a view, and counts no failure of a member that has not joined yet.
+// unjoined is the state of a member that a node has given up before it joined. That is neither a mistake nor a detection.
+const unjoined = swim.StateLeft
+
+// believe lets no suspicion add a member to a view.
 func (k *ownKind) believe(n *ownNode, about *pool.Host, state swim.State) {
 	before := n.view.states[about.Index()]
-	if state == before || about == n.h || before == 0 && state == swim.StateSuspect {
+	joinsLater := k.r.members[about.Index()].absent && about.Life() == 0
+	if state == swim.StateDead && (joinsLater || before == unjoined) {
+		state = unjoined
+	}
+	if state == before || about == n.h || (before == 0 || before == unjoined) && state == swim.StateSuspect {
 		return
 	}
 	n.view.set(about.Index(), state)
 	if failure := k.r.members[about.Index()].failure; failure != nil {
 		failure.believe(n.h, state, k.r.w.Now())
 	}
-	if state == swim.StateDead && about.Life() > 0 {
+	if state == swim.StateDead {
 		k.r.failed(n.h, about)
 	}
 	k.r.w.Note("belief", uint64(n.h.Index()), uint64(about.Index()), uint64(state))

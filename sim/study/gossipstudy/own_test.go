@@ -140,6 +140,8 @@ func TestTheMeasuresOfAnOwnProtocol(t *testing.T) {
 		// All suspect n7 at 2.5 s, and give it up at 3.5 s. That is a mistake only if n7 runs by then.
 		{"timeout=11s", "10s join n7", want{"false-positives": 0, "stay": 8, "view-size-mean": (11*7 + 10*8) / 21.0}},
 		{"timeout=11s", "1s join n7; 0s cut n7>n0", want{"false-positives": 1, "stay": 7}},
+		// n0 has given n7 up before it joined, and never hears of it. So n0 detects nothing.
+		{"", "0s cut n7>n0; 1s join n7; 5s crash n7", want{"first-failed": 3.5, "detected": 600.0 / 7, "false-positives": 0}},
 		// n0 sleeps from its first beat on. The others give it up, and it does the same as it wakes.
 		{"slow=1 anomaly=10s respite=1m", "none", want{"stay": 0, "false-positives": 7, "false-positives-healthy": 0}},
 
