@@ -18,7 +18,10 @@ func (g *Generator) mesh() catalog.Command {
 	id := pick(g, old.ServiceID, strings.ToUpper(old.ServiceID))
 	switch g.intn(12) {
 	case 0:
-		addresses := []string{"fd07::1", "10.7.0.2", "240.0.0.2"}
+		addresses := []string{"10.7.0.1", "10.7.0.2", "240.0.0.2"}
+		if g.Format == 0 || g.Format >= catalog.SinceBorders {
+			addresses[0] = "fd07::1"
+		}
 		return &catalog.AssignAddresses{Service: pick(g, meshNames...), Addresses: addresses[g.intn(2) : 1+g.intn(3)]}
 	case 1:
 		ranges := catalog.VirtualRanges{IPv4: g.orNone("240.1.0.0/30", "240.2.0.0/16"), IPv6: g.orNone("fd12::/96")}
