@@ -68,6 +68,18 @@ func TestMultiRegisters(t *testing.T) {
 	require.ErrorContains(t, verdict(t, t.Context(), r), "set -initial=0")
 }
 
+// Jepsen's own rule for nil hides that -initial is wrong, so commands that were written for that rule may have it.
+func TestAnEarlyReadOfNilQuestionsTheInitialValue(t *testing.T) {
+	t.Parallel()
+	for lines, hinted := range map[string]bool{"0 ok read nil\n0 ok write 1": true, "0 ok write 1\n0 ok read nil": false} {
+		r, err := parse([]byte(paired(lines)), Options{Initial: "0"})
+		require.NoError(t, err)
+		err = verdict(t, t.Context(), r)
+		require.ErrorContains(t, err, "Nobody wrote nil.")
+		require.Equal(t, hinted, strings.Contains(err.Error(), "leave out -initial"), err)
+	}
+}
+
 func TestOtherModelsAreNamed(t *testing.T) {
 	t.Parallel()
 	for lines, model := range map[string]string{

@@ -138,9 +138,12 @@ func mention(op *lin.Op) string { return fmt.Sprintf("%s [%s]", op.Action, op.So
 // unwritten blames an answer before whose end no write of its value began.
 func (r *accesses) unwritten(a *access, ended []*access) lin.Inspection {
 	hint := ""
-	if r.all[0].makes.text == "nil" && // as Jepsen writes it
-		!slices.ContainsFunc(ended[1:], func(b *access) bool { return b.Return < a.Call }) {
+	switch {
+	case slices.ContainsFunc(ended[1:], func(b *access) bool { return b.Return < a.Call }):
+	case r.all[0].makes.text == "nil": // as Jepsen writes it
 		hint = fmt.Sprintf(" If that is the initial value, set -initial=%s.", brief(a.needs.text))
+	case a.needs.text == "nil":
+		hint = " If the register begins empty, leave out -initial."
 	}
 	if len(a.needs.writers) == 0 {
 		return misfit(fmt.Sprintf("Nobody wrote %s.%s", brief(a.needs.text), hint), a)
