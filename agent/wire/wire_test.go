@@ -263,7 +263,7 @@ func wholeCommand(c catalog.Command) []byte {
 		if !c.AnyBehindTCP {
 			missing = 1
 		}
-	case *catalog.WriteAuthMethod, *catalog.CopyConfigEntries, *catalog.SetVirtualRanges:
+	case *catalog.WriteAuthMethod, *catalog.CopyConfigEntries, *catalog.SetVirtualRanges, *catalog.AssignAddresses:
 		missing = 1
 	}
 	for range missing {
