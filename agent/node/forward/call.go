@@ -122,6 +122,7 @@ type retries struct {
 	unreached      []transport.Addr // the targets that a dispensable call could not connect to
 	remote         int              // how many attempts the servers of another datacenter did not take
 	giveUpAt       time.Duration    // see failUnreachable
+	pathless       bool             // another server has found no path to the write's datacenter
 	old            *oldResponse     // the first response that was too old; nil: none was
 	parkedIn       string           // wire.Response.Parked
 	idOnly         bool             // the next attempt may leave out a long command

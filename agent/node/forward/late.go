@@ -213,7 +213,7 @@ func (f *Forwarder) failUnreachable(c *Call, a *attempt, why wire.Reason) bool {
 	switch why {
 	case wire.ReasonNoPath:
 		f.noteNoPath(c)
-		failure = noPath()
+		failure, c.retries.pathless = noPath(), true
 	case wire.ReasonNoLeader:
 		failure = NoLeader()
 	default:

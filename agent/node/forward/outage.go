@@ -27,11 +27,12 @@ func (f *Forwarder) OnRefused(server transport.Addr) {
 }
 
 // isDown reports whether a call for another datacenter should wait no longer. The call must have tried each server or a
-// detour, and have seen a refusal itself. A write on a detour returns to its first server, which may know another one.
+// detour, and have seen a refusal: itself, or on the detour, because this server then only probes now and then. A write
+// on a detour returns to its first server, which may know another one.
 func (f *Forwarder) isDown(c *Call) bool {
 	datacenter := c.Req.Datacenter
 	o, known := f.outages[datacenter]
 	tried := c.retries.remote >= f.host.Remote.Count(datacenter) || c.retries.giveUpAt != 0
-	return known && tried && o.last >= c.times.asked && f.now >= o.first+f.HoldTimeout &&
+	return known && tried && (o.last >= c.times.asked || c.retries.pathless) && f.now >= o.first+f.HoldTimeout &&
 		f.host.Remote.Unreachable(datacenter) && !(c.Req.Once() && f.fromServer(c))
 }
